@@ -52,6 +52,8 @@ const (
 	DenialReason_REQUIREMENT_NOT_MET DenialReason = 7
 	// The principal, or everyone, is stopped on the resource, or on one that it would inherit from.
 	DenialReason_STOPPED_ON_RESOURCE DenialReason = 8
+	// The resource would inherit the permission, but the limit of a link blocks it.
+	DenialReason_LINK_LIMITED DenialReason = 9
 )
 
 // Enum value maps for DenialReason.
@@ -66,6 +68,7 @@ var (
 		6: "CONDITION_NOT_MET",
 		7: "REQUIREMENT_NOT_MET",
 		8: "STOPPED_ON_RESOURCE",
+		9: "LINK_LIMITED",
 	}
 	DenialReason_value = map[string]int32{
 		"DENIAL_REASON_UNSPECIFIED": 0,
@@ -77,6 +80,7 @@ var (
 		"CONDITION_NOT_MET":         6,
 		"REQUIREMENT_NOT_MET":       7,
 		"STOPPED_ON_RESOURCE":       8,
+		"LINK_LIMITED":              9,
 	}
 )
 
@@ -1246,11 +1250,11 @@ type DenialCause struct {
 	// Names: NO_SUCH_PERMISSION, UNKNOWN_PRINCIPAL.
 	//
 	// Restrictions: STOPPED, DEACTIVATED, STOPPED_ON_RESOURCE, CLOSED, CONDITION_NOT_MET,
-	// REQUIREMENT_NOT_MET.
+	// REQUIREMENT_NOT_MET, PASS_MISSING, ROLE_LIMIT.
 	//
 	// Lost access: GRANT_EXPIRED, GRANT_REVOKED, MEMBERSHIP_EXPIRED, LEFT_GROUP, GROUP_DELETED,
 	// ROLE_CHANGED, ROLE_DELETED, PERMISSION_DELETED, PRINCIPAL_REMOVED, PRINCIPAL_RENAMED,
-	// RESOURCE_REMOVED, RESOURCE_MOVED, UNLINKED.
+	// RESOURCE_REMOVED, RESOURCE_MOVED, UNLINKED, LINK_EXPIRED.
 	//
 	// Otherwise: NOT_GRANTED.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
@@ -1361,17 +1365,17 @@ type CauseFacts struct {
 	ResourceUri string `protobuf:"bytes,5,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The permission that requires it, if it is not the requested one.
 	RequiredBy string `protobuf:"bytes,6,opt,name=required_by,json=requiredBy,proto3" json:"required_by,omitempty"`
-	// The resource of the obstacle: that of the stop or of the grant, the closed one, or the one that
-	// was unlinked.
+	// The resource of the obstacle: that of the stop or of the grant, the closed one, or the child of
+	// the link that blocks, was removed or has expired.
 	On string `protobuf:"bytes,7,opt,name=on,proto3" json:"on,omitempty"`
 	// Whose grant or membership it is: the principal, or one of its groups. Empty for a grant to
 	// everyone.
 	Holder string `protobuf:"bytes,8,opt,name=holder,proto3" json:"holder,omitempty"`
 	// The group that the holder has left, or that was deleted.
 	Group string `protobuf:"bytes,9,opt,name=group,proto3" json:"group,omitempty"`
-	// The role that was granted, changed or deleted, or that has the condition.
+	// The role that was granted, changed or deleted, that has the condition, or that limits the link.
 	Role string `protobuf:"bytes,10,opt,name=role,proto3" json:"role,omitempty"`
-	// With UNLINKED, the former parent.
+	// The parent of the link that blocks, was removed or has expired.
 	ParentUri string `protobuf:"bytes,11,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
 	// With CONDITION_NOT_MET, the condition and the value that it tested. For a requirement with
 	// alternatives, the first condition among them that is not met.
@@ -1381,7 +1385,9 @@ type CauseFacts struct {
 	// The name of the mapping that has placed the stop or closed the resource, if it has one.
 	Mapping string `protobuf:"bytes,14,opt,name=mapping,proto3" json:"mapping,omitempty"`
 	// The event that created the obstacle, with only that change.
-	Event         *v11.Event `protobuf:"bytes,15,opt,name=event,proto3,oneof" json:"event,omitempty"`
+	Event *v11.Event `protobuf:"bytes,15,opt,name=event,proto3,oneof" json:"event,omitempty"`
+	// With PASS_MISSING, the permission that the principal lacks on the resource in on.
+	Pass          string `protobuf:"bytes,16,opt,name=pass,proto3" json:"pass,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1521,6 +1527,13 @@ func (x *CauseFacts) GetEvent() *v11.Event {
 	return nil
 }
 
+func (x *CauseFacts) GetPass() string {
+	if x != nil {
+		return x.Pass
+	}
+	return ""
+}
+
 // Source is a grant that provides access.
 type Source struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1543,7 +1556,7 @@ type Source struct {
 	// does not have it directly. That role includes the first one listed here, and each includes the
 	// next.
 	IncludedRoles []*v11.NamedRecord `protobuf:"bytes,6,rep,name=included_roles,json=includedRoles,proto3" json:"included_roles,omitempty"`
-	// When this access expires, because either the grant or a membership that provides it expires.
+	// When this access expires, because the grant, or a membership or link that provides it, expires.
 	// Unset if it does not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Whether this is a grant to everyone. If so, groups is empty.
@@ -1707,7 +1720,10 @@ type Denial struct {
 	// provide this required permission, and this request does not meet it.
 	UnmetRequirement *string `protobuf:"bytes,15,opt,name=unmet_requirement,json=unmetRequirement,proto3,oneof" json:"unmet_requirement,omitempty"`
 	// The cause of this denial.
-	Cause         *DenialCause `protobuf:"bytes,16,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	Cause *DenialCause `protobuf:"bytes,16,opt,name=cause,proto3,oneof" json:"cause,omitempty"`
+	// With LINK_LIMITED, the link whose limit keeps the permission from the resource. Unset if the caller
+	// cannot read the grants of its child.
+	BlockingLink  *BlockingLink `protobuf:"bytes,17,opt,name=blocking_link,json=blockingLink,proto3,oneof" json:"blocking_link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1854,6 +1870,77 @@ func (x *Denial) GetCause() *DenialCause {
 	return nil
 }
 
+func (x *Denial) GetBlockingLink() *BlockingLink {
+	if x != nil {
+		return x.BlockingLink
+	}
+	return nil
+}
+
+// BlockingLink is a link whose limit blocks a grant.
+type BlockingLink struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The link. If several block the source, it is the one nearest to the resource.
+	Link *v1.Link `protobuf:"bytes,1,opt,name=link,proto3" json:"link,omitempty"`
+	// True if the principal lacks the link's pass. Otherwise its role lacks the permission.
+	PassMissing bool `protobuf:"varint,2,opt,name=pass_missing,json=passMissing,proto3" json:"pass_missing,omitempty"`
+	// A grant that would provide the permission if no link had limits. Unset if the caller cannot read it.
+	Source        *Source `protobuf:"bytes,3,opt,name=source,proto3,oneof" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlockingLink) Reset() {
+	*x = BlockingLink{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlockingLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlockingLink) ProtoMessage() {}
+
+func (x *BlockingLink) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlockingLink.ProtoReflect.Descriptor instead.
+func (*BlockingLink) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *BlockingLink) GetLink() *v1.Link {
+	if x != nil {
+		return x.Link
+	}
+	return nil
+}
+
+func (x *BlockingLink) GetPassMissing() bool {
+	if x != nil {
+		return x.PassMissing
+	}
+	return false
+}
+
+func (x *BlockingLink) GetSource() *Source {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
 // ClosedParent is a closed resource that blocks inheritance through links.
 type ClosedParent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1868,7 +1955,7 @@ type ClosedParent struct {
 
 func (x *ClosedParent) Reset() {
 	*x = ClosedParent{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +1967,7 @@ func (x *ClosedParent) String() string {
 func (*ClosedParent) ProtoMessage() {}
 
 func (x *ClosedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +1980,7 @@ func (x *ClosedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClosedParent.ProtoReflect.Descriptor instead.
 func (*ClosedParent) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ClosedParent) GetResourceUri() string {
@@ -1932,7 +2019,7 @@ type UnmetCondition struct {
 
 func (x *UnmetCondition) Reset() {
 	*x = UnmetCondition{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2031,7 @@ func (x *UnmetCondition) String() string {
 func (*UnmetCondition) ProtoMessage() {}
 
 func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2044,7 @@ func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmetCondition.ProtoReflect.Descriptor instead.
 func (*UnmetCondition) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UnmetCondition) GetRole() *v11.NamedRecord {
@@ -2066,7 +2153,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2165,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2178,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListHoldersRequest) GetProjectName() string {
@@ -2286,7 +2373,7 @@ type ListHoldersResponse struct {
 
 func (x *ListHoldersResponse) Reset() {
 	*x = ListHoldersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2298,7 +2385,7 @@ func (x *ListHoldersResponse) String() string {
 func (*ListHoldersResponse) ProtoMessage() {}
 
 func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2311,7 +2398,7 @@ func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersResponse.ProtoReflect.Descriptor instead.
 func (*ListHoldersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListHoldersResponse) GetHolders() []*Holder {
@@ -2463,7 +2550,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2475,7 +2562,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2488,7 +2575,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Holder) GetPrincipalId() string {
@@ -2605,7 +2692,7 @@ type ListResourcesRequest struct {
 
 func (x *ListResourcesRequest) Reset() {
 	*x = ListResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2704,7 @@ func (x *ListResourcesRequest) String() string {
 func (*ListResourcesRequest) ProtoMessage() {}
 
 func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2717,7 @@ func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListResourcesRequest) GetProjectName() string {
@@ -2791,7 +2878,7 @@ type ListResourcesResponse struct {
 
 func (x *ListResourcesResponse) Reset() {
 	*x = ListResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +2890,7 @@ func (x *ListResourcesResponse) String() string {
 func (*ListResourcesResponse) ProtoMessage() {}
 
 func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +2903,7 @@ func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListResourcesResponse) GetResourceUris() []string {
@@ -2917,7 +3004,7 @@ type ListHeldPermissionsRequest struct {
 
 func (x *ListHeldPermissionsRequest) Reset() {
 	*x = ListHeldPermissionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2929,7 +3016,7 @@ func (x *ListHeldPermissionsRequest) String() string {
 func (*ListHeldPermissionsRequest) ProtoMessage() {}
 
 func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2942,7 +3029,7 @@ func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListHeldPermissionsRequest) GetProjectName() string {
@@ -3037,7 +3124,7 @@ type ListHeldPermissionsResponse struct {
 
 func (x *ListHeldPermissionsResponse) Reset() {
 	*x = ListHeldPermissionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3136,7 @@ func (x *ListHeldPermissionsResponse) String() string {
 func (*ListHeldPermissionsResponse) ProtoMessage() {}
 
 func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3149,7 @@ func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsResponse.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListHeldPermissionsResponse) GetPermissions() []string {
@@ -3103,7 +3190,7 @@ type DescribeGrantsRequest struct {
 
 func (x *DescribeGrantsRequest) Reset() {
 	*x = DescribeGrantsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3115,7 +3202,7 @@ func (x *DescribeGrantsRequest) String() string {
 func (*DescribeGrantsRequest) ProtoMessage() {}
 
 func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3128,7 +3215,7 @@ func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DescribeGrantsRequest) GetProjectName() string {
@@ -3177,7 +3264,7 @@ type GrantName struct {
 
 func (x *GrantName) Reset() {
 	*x = GrantName{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3276,7 @@ func (x *GrantName) String() string {
 func (*GrantName) ProtoMessage() {}
 
 func (x *GrantName) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3289,7 @@ func (x *GrantName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantName.ProtoReflect.Descriptor instead.
 func (*GrantName) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GrantName) GetPrincipalId() string {
@@ -3254,7 +3341,7 @@ type DescribeGrantsResponse struct {
 
 func (x *DescribeGrantsResponse) Reset() {
 	*x = DescribeGrantsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3266,7 +3353,7 @@ func (x *DescribeGrantsResponse) String() string {
 func (*DescribeGrantsResponse) ProtoMessage() {}
 
 func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3279,7 +3366,7 @@ func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsResponse.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DescribeGrantsResponse) GetGrants() []*GrantDescription {
@@ -3336,7 +3423,7 @@ type GrantDescription struct {
 
 func (x *GrantDescription) Reset() {
 	*x = GrantDescription{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3348,7 +3435,7 @@ func (x *GrantDescription) String() string {
 func (*GrantDescription) ProtoMessage() {}
 
 func (x *GrantDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3361,7 +3448,7 @@ func (x *GrantDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantDescription.ProtoReflect.Descriptor instead.
 func (*GrantDescription) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GrantDescription) GetGranted() *v11.Event {
@@ -3417,7 +3504,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3429,7 +3516,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3442,7 +3529,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SearchRequest) GetProjectName() string {
@@ -3527,7 +3614,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3539,7 +3626,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3552,7 +3639,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SearchResponse) GetPrincipals() []string {
@@ -3654,7 +3741,7 @@ type ListChildResourcesRequest struct {
 
 func (x *ListChildResourcesRequest) Reset() {
 	*x = ListChildResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3666,7 +3753,7 @@ func (x *ListChildResourcesRequest) String() string {
 func (*ListChildResourcesRequest) ProtoMessage() {}
 
 func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3679,7 +3766,7 @@ func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListChildResourcesRequest) GetProjectName() string {
@@ -3739,7 +3826,7 @@ type ListChildResourcesResponse struct {
 
 func (x *ListChildResourcesResponse) Reset() {
 	*x = ListChildResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3751,7 +3838,7 @@ func (x *ListChildResourcesResponse) String() string {
 func (*ListChildResourcesResponse) ProtoMessage() {}
 
 func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3764,7 +3851,7 @@ func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListChildResourcesResponse) GetResourceUris() []string {
@@ -3808,7 +3895,7 @@ type ListEndingsRequest struct {
 
 func (x *ListEndingsRequest) Reset() {
 	*x = ListEndingsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3820,7 +3907,7 @@ func (x *ListEndingsRequest) String() string {
 func (*ListEndingsRequest) ProtoMessage() {}
 
 func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3833,7 +3920,7 @@ func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsRequest.ProtoReflect.Descriptor instead.
 func (*ListEndingsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListEndingsRequest) GetProjectName() string {
@@ -3886,7 +3973,7 @@ type ListEndingsResponse struct {
 
 func (x *ListEndingsResponse) Reset() {
 	*x = ListEndingsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3898,7 +3985,7 @@ func (x *ListEndingsResponse) String() string {
 func (*ListEndingsResponse) ProtoMessage() {}
 
 func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3911,7 +3998,7 @@ func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsResponse.ProtoReflect.Descriptor instead.
 func (*ListEndingsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListEndingsResponse) GetEndings() []*Ending {
@@ -3935,7 +4022,7 @@ func (x *ListEndingsResponse) GetToken() string {
 	return ""
 }
 
-// Ending is the upcoming expiry of a grant, a group membership or an API key.
+// Ending is the upcoming expiry of a grant, a group membership, a link or an API key.
 type Ending struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The expiry time.
@@ -3953,14 +4040,16 @@ type Ending struct {
 	// The name of the key.
 	KeyName string `protobuf:"bytes,7,opt,name=key_name,json=keyName,proto3" json:"key_name,omitempty"`
 	// Whether this is a grant to everyone. If so, principal_id is empty.
-	Everyone      bool `protobuf:"varint,8,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	Everyone bool `protobuf:"varint,8,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// The link. The fields above, except until, are then empty.
+	Link          *v1.Link `protobuf:"bytes,9,opt,name=link,proto3,oneof" json:"link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Ending) Reset() {
 	*x = Ending{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3972,7 +4061,7 @@ func (x *Ending) String() string {
 func (*Ending) ProtoMessage() {}
 
 func (x *Ending) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3985,7 +4074,7 @@ func (x *Ending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ending.ProtoReflect.Descriptor instead.
 func (*Ending) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Ending) GetUntil() *timestamppb.Timestamp {
@@ -4044,6 +4133,13 @@ func (x *Ending) GetEveryone() bool {
 	return false
 }
 
+func (x *Ending) GetLink() *v1.Link {
+	if x != nil {
+		return x.Link
+	}
+	return nil
+}
+
 // SignReviewRequest describes an access review and its outcome.
 type SignReviewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4069,7 +4165,7 @@ type SignReviewRequest struct {
 
 func (x *SignReviewRequest) Reset() {
 	*x = SignReviewRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4177,7 @@ func (x *SignReviewRequest) String() string {
 func (*SignReviewRequest) ProtoMessage() {}
 
 func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4190,7 @@ func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewRequest.ProtoReflect.Descriptor instead.
 func (*SignReviewRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SignReviewRequest) GetProjectName() string {
@@ -4157,7 +4253,7 @@ type SignReviewResponse struct {
 
 func (x *SignReviewResponse) Reset() {
 	*x = SignReviewResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4265,7 @@ func (x *SignReviewResponse) String() string {
 func (*SignReviewResponse) ProtoMessage() {}
 
 func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4278,7 @@ func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewResponse.ProtoReflect.Descriptor instead.
 func (*SignReviewResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SignReviewResponse) GetToken() string {
@@ -4210,7 +4306,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4222,7 +4318,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4235,7 +4331,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Group) GetName() string {
@@ -4285,7 +4381,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4393,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4406,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateGroupRequest) GetProjectName() string {
@@ -4363,7 +4459,7 @@ type CreateGroupResponse struct {
 
 func (x *CreateGroupResponse) Reset() {
 	*x = CreateGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4375,7 +4471,7 @@ func (x *CreateGroupResponse) String() string {
 func (*CreateGroupResponse) ProtoMessage() {}
 
 func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4388,7 +4484,7 @@ func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CreateGroupResponse) GetGroup() *Group {
@@ -4429,7 +4525,7 @@ type GetGroupRequest struct {
 
 func (x *GetGroupRequest) Reset() {
 	*x = GetGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4441,7 +4537,7 @@ func (x *GetGroupRequest) String() string {
 func (*GetGroupRequest) ProtoMessage() {}
 
 func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4550,7 @@ func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupRequest.ProtoReflect.Descriptor instead.
 func (*GetGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GetGroupRequest) GetProjectName() string {
@@ -4498,7 +4594,7 @@ type GetGroupResponse struct {
 
 func (x *GetGroupResponse) Reset() {
 	*x = GetGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4510,7 +4606,7 @@ func (x *GetGroupResponse) String() string {
 func (*GetGroupResponse) ProtoMessage() {}
 
 func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4523,7 +4619,7 @@ func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupResponse.ProtoReflect.Descriptor instead.
 func (*GetGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GetGroupResponse) GetGroup() *Group {
@@ -4557,7 +4653,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4569,7 +4665,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4582,7 +4678,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DeleteGroupRequest) GetProjectName() string {
@@ -4626,7 +4722,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4638,7 +4734,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4651,7 +4747,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DeleteGroupResponse) GetToken() string {
@@ -4688,7 +4784,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4700,7 +4796,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4713,7 +4809,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListGroupsRequest) GetProjectName() string {
@@ -4766,7 +4862,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4778,7 +4874,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4791,7 +4887,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*Group {
@@ -4835,7 +4931,7 @@ type AddGroupMembersRequest struct {
 
 func (x *AddGroupMembersRequest) Reset() {
 	*x = AddGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4847,7 +4943,7 @@ func (x *AddGroupMembersRequest) String() string {
 func (*AddGroupMembersRequest) ProtoMessage() {}
 
 func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4860,7 +4956,7 @@ func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AddGroupMembersRequest) GetProjectName() string {
@@ -4917,7 +5013,7 @@ type AddGroupMembersResponse struct {
 
 func (x *AddGroupMembersResponse) Reset() {
 	*x = AddGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4929,7 +5025,7 @@ func (x *AddGroupMembersResponse) String() string {
 func (*AddGroupMembersResponse) ProtoMessage() {}
 
 func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4942,7 +5038,7 @@ func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AddGroupMembersResponse) GetAdded() int32 {
@@ -4992,7 +5088,7 @@ type RemoveGroupMembersRequest struct {
 
 func (x *RemoveGroupMembersRequest) Reset() {
 	*x = RemoveGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5100,7 @@ func (x *RemoveGroupMembersRequest) String() string {
 func (*RemoveGroupMembersRequest) ProtoMessage() {}
 
 func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5113,7 @@ func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemoveGroupMembersRequest) GetProjectName() string {
@@ -5072,7 +5168,7 @@ type RemoveGroupMembersResponse struct {
 
 func (x *RemoveGroupMembersResponse) Reset() {
 	*x = RemoveGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5084,7 +5180,7 @@ func (x *RemoveGroupMembersResponse) String() string {
 func (*RemoveGroupMembersResponse) ProtoMessage() {}
 
 func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5097,7 +5193,7 @@ func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RemoveGroupMembersResponse) GetRemoved() int32 {
@@ -5149,7 +5245,7 @@ type ListGroupMembersRequest struct {
 
 func (x *ListGroupMembersRequest) Reset() {
 	*x = ListGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5161,7 +5257,7 @@ func (x *ListGroupMembersRequest) String() string {
 func (*ListGroupMembersRequest) ProtoMessage() {}
 
 func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5174,7 +5270,7 @@ func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ListGroupMembersRequest) GetProjectName() string {
@@ -5234,7 +5330,7 @@ type ListGroupMembersResponse struct {
 
 func (x *ListGroupMembersResponse) Reset() {
 	*x = ListGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5246,7 +5342,7 @@ func (x *ListGroupMembersResponse) String() string {
 func (*ListGroupMembersResponse) ProtoMessage() {}
 
 func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5259,7 +5355,7 @@ func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListGroupMembersResponse) GetMembers() []*Membership {
@@ -5298,7 +5394,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5310,7 +5406,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5323,7 +5419,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Membership) GetPrincipalId() string {
@@ -5371,7 +5467,7 @@ type SetRoleConditionsRequest struct {
 
 func (x *SetRoleConditionsRequest) Reset() {
 	*x = SetRoleConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5383,7 +5479,7 @@ func (x *SetRoleConditionsRequest) String() string {
 func (*SetRoleConditionsRequest) ProtoMessage() {}
 
 func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5396,7 +5492,7 @@ func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetRoleConditionsRequest) GetProjectName() string {
@@ -5458,7 +5554,7 @@ type SetRoleConditionsResponse struct {
 
 func (x *SetRoleConditionsResponse) Reset() {
 	*x = SetRoleConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5470,7 +5566,7 @@ func (x *SetRoleConditionsResponse) String() string {
 func (*SetRoleConditionsResponse) ProtoMessage() {}
 
 func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5483,7 +5579,7 @@ func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetRoleConditionsResponse) GetRole() *v1.Role {
@@ -5532,7 +5628,7 @@ type StopPrincipalRequest struct {
 
 func (x *StopPrincipalRequest) Reset() {
 	*x = StopPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5544,7 +5640,7 @@ func (x *StopPrincipalRequest) String() string {
 func (*StopPrincipalRequest) ProtoMessage() {}
 
 func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5557,7 +5653,7 @@ func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StopPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *StopPrincipalRequest) GetProjectName() string {
@@ -5609,7 +5705,7 @@ type StopPrincipalResponse struct {
 
 func (x *StopPrincipalResponse) Reset() {
 	*x = StopPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +5717,7 @@ func (x *StopPrincipalResponse) String() string {
 func (*StopPrincipalResponse) ProtoMessage() {}
 
 func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +5730,7 @@ func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StopPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StopPrincipalResponse) GetChanged() bool {
@@ -5692,7 +5788,7 @@ type StopReceipt struct {
 
 func (x *StopReceipt) Reset() {
 	*x = StopReceipt{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5704,7 +5800,7 @@ func (x *StopReceipt) String() string {
 func (*StopReceipt) ProtoMessage() {}
 
 func (x *StopReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5717,7 +5813,7 @@ func (x *StopReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReceipt.ProtoReflect.Descriptor instead.
 func (*StopReceipt) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *StopReceipt) GetNodeId() string {
@@ -5765,7 +5861,7 @@ type StartPrincipalRequest struct {
 
 func (x *StartPrincipalRequest) Reset() {
 	*x = StartPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5777,7 +5873,7 @@ func (x *StartPrincipalRequest) String() string {
 func (*StartPrincipalRequest) ProtoMessage() {}
 
 func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5790,7 +5886,7 @@ func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StartPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *StartPrincipalRequest) GetProjectName() string {
@@ -5836,7 +5932,7 @@ type StartPrincipalResponse struct {
 
 func (x *StartPrincipalResponse) Reset() {
 	*x = StartPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5848,7 +5944,7 @@ func (x *StartPrincipalResponse) String() string {
 func (*StartPrincipalResponse) ProtoMessage() {}
 
 func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5861,7 +5957,7 @@ func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StartPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *StartPrincipalResponse) GetChanged() bool {
@@ -5902,7 +5998,7 @@ type ListStoppedPrincipalsRequest struct {
 
 func (x *ListStoppedPrincipalsRequest) Reset() {
 	*x = ListStoppedPrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5914,7 +6010,7 @@ func (x *ListStoppedPrincipalsRequest) String() string {
 func (*ListStoppedPrincipalsRequest) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5927,7 +6023,7 @@ func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListStoppedPrincipalsRequest) GetProjectName() string {
@@ -5973,7 +6069,7 @@ type ListStoppedPrincipalsResponse struct {
 
 func (x *ListStoppedPrincipalsResponse) Reset() {
 	*x = ListStoppedPrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5985,7 +6081,7 @@ func (x *ListStoppedPrincipalsResponse) String() string {
 func (*ListStoppedPrincipalsResponse) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5998,7 +6094,7 @@ func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListStoppedPrincipalsResponse) GetPrincipalIds() []string {
@@ -6048,7 +6144,7 @@ type CreateScopedRoleRequest struct {
 
 func (x *CreateScopedRoleRequest) Reset() {
 	*x = CreateScopedRoleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6060,7 +6156,7 @@ func (x *CreateScopedRoleRequest) String() string {
 func (*CreateScopedRoleRequest) ProtoMessage() {}
 
 func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6073,7 +6169,7 @@ func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CreateScopedRoleRequest) GetProjectName() string {
@@ -6147,7 +6243,7 @@ type CreateScopedRoleResponse struct {
 
 func (x *CreateScopedRoleResponse) Reset() {
 	*x = CreateScopedRoleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6159,7 +6255,7 @@ func (x *CreateScopedRoleResponse) String() string {
 func (*CreateScopedRoleResponse) ProtoMessage() {}
 
 func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6172,7 +6268,7 @@ func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CreateScopedRoleResponse) GetRole() *v1.Role {
@@ -6217,7 +6313,7 @@ type ListScopedRolesRequest struct {
 
 func (x *ListScopedRolesRequest) Reset() {
 	*x = ListScopedRolesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6229,7 +6325,7 @@ func (x *ListScopedRolesRequest) String() string {
 func (*ListScopedRolesRequest) ProtoMessage() {}
 
 func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6242,7 +6338,7 @@ func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListScopedRolesRequest) GetProjectName() string {
@@ -6302,7 +6398,7 @@ type ListScopedRolesResponse struct {
 
 func (x *ListScopedRolesResponse) Reset() {
 	*x = ListScopedRolesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6314,7 +6410,7 @@ func (x *ListScopedRolesResponse) String() string {
 func (*ListScopedRolesResponse) ProtoMessage() {}
 
 func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6327,7 +6423,7 @@ func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListScopedRolesResponse) GetRoles() []*v1.Role {
@@ -6373,7 +6469,7 @@ type CreateScopedGroupRequest struct {
 
 func (x *CreateScopedGroupRequest) Reset() {
 	*x = CreateScopedGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6385,7 +6481,7 @@ func (x *CreateScopedGroupRequest) String() string {
 func (*CreateScopedGroupRequest) ProtoMessage() {}
 
 func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6398,7 +6494,7 @@ func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CreateScopedGroupRequest) GetProjectName() string {
@@ -6458,7 +6554,7 @@ type CreateScopedGroupResponse struct {
 
 func (x *CreateScopedGroupResponse) Reset() {
 	*x = CreateScopedGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6470,7 +6566,7 @@ func (x *CreateScopedGroupResponse) String() string {
 func (*CreateScopedGroupResponse) ProtoMessage() {}
 
 func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6483,7 +6579,7 @@ func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CreateScopedGroupResponse) GetGroup() *Group {
@@ -6528,7 +6624,7 @@ type ListScopedGroupsRequest struct {
 
 func (x *ListScopedGroupsRequest) Reset() {
 	*x = ListScopedGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6540,7 +6636,7 @@ func (x *ListScopedGroupsRequest) String() string {
 func (*ListScopedGroupsRequest) ProtoMessage() {}
 
 func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6553,7 +6649,7 @@ func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListScopedGroupsRequest) GetProjectName() string {
@@ -6613,7 +6709,7 @@ type ListScopedGroupsResponse struct {
 
 func (x *ListScopedGroupsResponse) Reset() {
 	*x = ListScopedGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6625,7 +6721,7 @@ func (x *ListScopedGroupsResponse) String() string {
 func (*ListScopedGroupsResponse) ProtoMessage() {}
 
 func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6638,7 +6734,7 @@ func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ListScopedGroupsResponse) GetGroups() []*Group {
@@ -6679,7 +6775,7 @@ type DescribeResourcesRequest struct {
 
 func (x *DescribeResourcesRequest) Reset() {
 	*x = DescribeResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +6787,7 @@ func (x *DescribeResourcesRequest) String() string {
 func (*DescribeResourcesRequest) ProtoMessage() {}
 
 func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +6800,7 @@ func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesRequest.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DescribeResourcesRequest) GetProjectName() string {
@@ -6748,7 +6844,7 @@ type DescribeResourcesResponse struct {
 
 func (x *DescribeResourcesResponse) Reset() {
 	*x = DescribeResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6760,7 +6856,7 @@ func (x *DescribeResourcesResponse) String() string {
 func (*DescribeResourcesResponse) ProtoMessage() {}
 
 func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6773,7 +6869,7 @@ func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DescribeResourcesResponse) GetResources() []*Resource {
@@ -6797,17 +6893,20 @@ type Resource struct {
 	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The display name, if it has one.
 	DisplayName string `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// The parents that it is linked to, sorted. The links of resources above it are not included.
+	// The parents that it has a permanent link without limits to, sorted. The links of resources above it
+	// are not included.
 	ParentUris []string `protobuf:"bytes,3,rep,name=parent_uris,json=parentUris,proto3" json:"parent_uris,omitempty"`
 	// Whether it is closed. If so, its links have no effect.
-	Closed        bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	Closed bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	// Its links that have limits or expire, sorted by parent.
+	LimitedLinks  []*v1.Link `protobuf:"bytes,5,rep,name=limited_links,json=limitedLinks,proto3" json:"limited_links,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Resource) Reset() {
 	*x = Resource{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +6918,7 @@ func (x *Resource) String() string {
 func (*Resource) ProtoMessage() {}
 
 func (x *Resource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +6931,7 @@ func (x *Resource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resource.ProtoReflect.Descriptor instead.
 func (*Resource) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Resource) GetResourceUri() string {
@@ -6863,6 +6962,13 @@ func (x *Resource) GetClosed() bool {
 	return false
 }
 
+func (x *Resource) GetLimitedLinks() []*v1.Link {
+	if x != nil {
+		return x.LimitedLinks
+	}
+	return nil
+}
+
 // ListLinksRequest selects a page of stored links.
 type ListLinksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6887,7 +6993,7 @@ type ListLinksRequest struct {
 
 func (x *ListLinksRequest) Reset() {
 	*x = ListLinksRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6899,7 +7005,7 @@ func (x *ListLinksRequest) String() string {
 func (*ListLinksRequest) ProtoMessage() {}
 
 func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6912,7 +7018,7 @@ func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
 func (*ListLinksRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListLinksRequest) GetProjectName() string {
@@ -6967,19 +7073,22 @@ func (x *ListLinksRequest) GetToken() string {
 // ListLinksResponse is one page of links.
 type ListLinksResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The links.
+	// The permanent links without limits.
 	Links []*v1.Link `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
 	// The cursor for the next page.
 	Pagination *v12.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
 	// The revision token at which the list was read.
-	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	// The links of this page that have limits or expire. They are separate from links so that a client
+	// that does not support limits cannot mistake them for others.
+	LimitedLinks  []*v1.Link `protobuf:"bytes,4,rep,name=limited_links,json=limitedLinks,proto3" json:"limited_links,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListLinksResponse) Reset() {
 	*x = ListLinksResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6991,7 +7100,7 @@ func (x *ListLinksResponse) String() string {
 func (*ListLinksResponse) ProtoMessage() {}
 
 func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7004,7 +7113,7 @@ func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
 func (*ListLinksResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListLinksResponse) GetLinks() []*v1.Link {
@@ -7026,6 +7135,13 @@ func (x *ListLinksResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *ListLinksResponse) GetLimitedLinks() []*v1.Link {
+	if x != nil {
+		return x.LimitedLinks
+	}
+	return nil
 }
 
 // GetListFilterRequest describes a check, with templates in place of what differs from row to row.
@@ -7077,7 +7193,7 @@ type GetListFilterRequest struct {
 
 func (x *GetListFilterRequest) Reset() {
 	*x = GetListFilterRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7089,7 +7205,7 @@ func (x *GetListFilterRequest) String() string {
 func (*GetListFilterRequest) ProtoMessage() {}
 
 func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7102,7 +7218,7 @@ func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterRequest.ProtoReflect.Descriptor instead.
 func (*GetListFilterRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *GetListFilterRequest) GetProjectName() string {
@@ -7232,7 +7348,7 @@ type GetListFilterResponse struct {
 
 func (x *GetListFilterResponse) Reset() {
 	*x = GetListFilterResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7244,7 +7360,7 @@ func (x *GetListFilterResponse) String() string {
 func (*GetListFilterResponse) ProtoMessage() {}
 
 func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7257,7 +7373,7 @@ func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterResponse.ProtoReflect.Descriptor instead.
 func (*GetListFilterResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{74}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GetListFilterResponse) GetFilter() *Expression {
@@ -7313,7 +7429,7 @@ type Expression struct {
 
 func (x *Expression) Reset() {
 	*x = Expression{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7325,7 +7441,7 @@ func (x *Expression) String() string {
 func (*Expression) ProtoMessage() {}
 
 func (x *Expression) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7338,7 +7454,7 @@ func (x *Expression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expression.ProtoReflect.Descriptor instead.
 func (*Expression) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{75}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Expression) GetOperator() Operator {
@@ -7382,7 +7498,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7394,7 +7510,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7407,7 +7523,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Column) GetName() string {
@@ -7450,7 +7566,7 @@ type UpdatePermissionRulesRequest struct {
 
 func (x *UpdatePermissionRulesRequest) Reset() {
 	*x = UpdatePermissionRulesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7462,7 +7578,7 @@ func (x *UpdatePermissionRulesRequest) String() string {
 func (*UpdatePermissionRulesRequest) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7475,7 +7591,7 @@ func (x *UpdatePermissionRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *UpdatePermissionRulesRequest) GetProjectName() string {
@@ -7555,7 +7671,7 @@ type SplitPermissionRequest struct {
 
 func (x *SplitPermissionRequest) Reset() {
 	*x = SplitPermissionRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7567,7 +7683,7 @@ func (x *SplitPermissionRequest) String() string {
 func (*SplitPermissionRequest) ProtoMessage() {}
 
 func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7580,7 +7696,7 @@ func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitPermissionRequest.ProtoReflect.Descriptor instead.
 func (*SplitPermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SplitPermissionRequest) GetProjectName() string {
@@ -7666,7 +7782,7 @@ type SplitPermissionResponse struct {
 
 func (x *SplitPermissionResponse) Reset() {
 	*x = SplitPermissionResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +7794,7 @@ func (x *SplitPermissionResponse) String() string {
 func (*SplitPermissionResponse) ProtoMessage() {}
 
 func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +7807,7 @@ func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitPermissionResponse.ProtoReflect.Descriptor instead.
 func (*SplitPermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SplitPermissionResponse) GetMore() bool {
@@ -7767,7 +7883,7 @@ type SplitCounts struct {
 
 func (x *SplitCounts) Reset() {
 	*x = SplitCounts{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7779,7 +7895,7 @@ func (x *SplitCounts) String() string {
 func (*SplitCounts) ProtoMessage() {}
 
 func (x *SplitCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7792,7 +7908,7 @@ func (x *SplitCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitCounts.ProtoReflect.Descriptor instead.
 func (*SplitCounts) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SplitCounts) GetRoles() int64 {
@@ -7840,7 +7956,7 @@ type UpdatePermissionRulesResponse struct {
 
 func (x *UpdatePermissionRulesResponse) Reset() {
 	*x = UpdatePermissionRulesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7852,7 +7968,7 @@ func (x *UpdatePermissionRulesResponse) String() string {
 func (*UpdatePermissionRulesResponse) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7865,7 +7981,7 @@ func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *UpdatePermissionRulesResponse) GetPermission() *v1.Permission {
@@ -7926,7 +8042,7 @@ type RequirementResult struct {
 
 func (x *RequirementResult) Reset() {
 	*x = RequirementResult{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7938,7 +8054,7 @@ func (x *RequirementResult) String() string {
 func (*RequirementResult) ProtoMessage() {}
 
 func (x *RequirementResult) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7951,7 +8067,7 @@ func (x *RequirementResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementResult.ProtoReflect.Descriptor instead.
 func (*RequirementResult) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RequirementResult) GetPermission() string {
@@ -8037,7 +8153,7 @@ type ResourceStop struct {
 
 func (x *ResourceStop) Reset() {
 	*x = ResourceStop{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8049,7 +8165,7 @@ func (x *ResourceStop) String() string {
 func (*ResourceStop) ProtoMessage() {}
 
 func (x *ResourceStop) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8062,7 +8178,7 @@ func (x *ResourceStop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceStop.ProtoReflect.Descriptor instead.
 func (*ResourceStop) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ResourceStop) GetPrincipalId() string {
@@ -8114,7 +8230,7 @@ type HolderException struct {
 
 func (x *HolderException) Reset() {
 	*x = HolderException{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8126,7 +8242,7 @@ func (x *HolderException) String() string {
 func (*HolderException) ProtoMessage() {}
 
 func (x *HolderException) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8139,7 +8255,7 @@ func (x *HolderException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HolderException.ProtoReflect.Descriptor instead.
 func (*HolderException) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *HolderException) GetPrincipalId() string {
@@ -8180,7 +8296,7 @@ type StopOnResourceRequest struct {
 
 func (x *StopOnResourceRequest) Reset() {
 	*x = StopOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8192,7 +8308,7 @@ func (x *StopOnResourceRequest) String() string {
 func (*StopOnResourceRequest) ProtoMessage() {}
 
 func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8205,7 +8321,7 @@ func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StopOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *StopOnResourceRequest) GetProjectName() string {
@@ -8284,7 +8400,7 @@ type StopOnResourceResponse struct {
 
 func (x *StopOnResourceResponse) Reset() {
 	*x = StopOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8296,7 +8412,7 @@ func (x *StopOnResourceResponse) String() string {
 func (*StopOnResourceResponse) ProtoMessage() {}
 
 func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8309,7 +8425,7 @@ func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StopOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *StopOnResourceResponse) GetChanged() bool {
@@ -8374,7 +8490,7 @@ type RemainingAccess struct {
 
 func (x *RemainingAccess) Reset() {
 	*x = RemainingAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8386,7 +8502,7 @@ func (x *RemainingAccess) String() string {
 func (*RemainingAccess) ProtoMessage() {}
 
 func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8399,7 +8515,7 @@ func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemainingAccess.ProtoReflect.Descriptor instead.
 func (*RemainingAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RemainingAccess) GetResourceUri() string {
@@ -8442,7 +8558,7 @@ type StartOnResourceRequest struct {
 
 func (x *StartOnResourceRequest) Reset() {
 	*x = StartOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8454,7 +8570,7 @@ func (x *StartOnResourceRequest) String() string {
 func (*StartOnResourceRequest) ProtoMessage() {}
 
 func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8467,7 +8583,7 @@ func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StartOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StartOnResourceRequest) GetProjectName() string {
@@ -8541,7 +8657,7 @@ type StartOnResourceResponse struct {
 
 func (x *StartOnResourceResponse) Reset() {
 	*x = StartOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8553,7 +8669,7 @@ func (x *StartOnResourceResponse) String() string {
 func (*StartOnResourceResponse) ProtoMessage() {}
 
 func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8566,7 +8682,7 @@ func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StartOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StartOnResourceResponse) GetChanged() bool {
@@ -8617,7 +8733,7 @@ type ListResourceStopsRequest struct {
 
 func (x *ListResourceStopsRequest) Reset() {
 	*x = ListResourceStopsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8629,7 +8745,7 @@ func (x *ListResourceStopsRequest) String() string {
 func (*ListResourceStopsRequest) ProtoMessage() {}
 
 func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8642,7 +8758,7 @@ func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsRequest.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ListResourceStopsRequest) GetProjectName() string {
@@ -8723,7 +8839,7 @@ type ListResourceStopsResponse struct {
 
 func (x *ListResourceStopsResponse) Reset() {
 	*x = ListResourceStopsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8735,7 +8851,7 @@ func (x *ListResourceStopsResponse) String() string {
 func (*ListResourceStopsResponse) ProtoMessage() {}
 
 func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8748,7 +8864,7 @@ func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsResponse.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListResourceStopsResponse) GetStops() []*ResourceStop {
@@ -8786,7 +8902,7 @@ type ResourceTypes struct {
 
 func (x *ResourceTypes) Reset() {
 	*x = ResourceTypes{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8798,7 +8914,7 @@ func (x *ResourceTypes) String() string {
 func (*ResourceTypes) ProtoMessage() {}
 
 func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8811,7 +8927,7 @@ func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceTypes.ProtoReflect.Descriptor instead.
 func (*ResourceTypes) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ResourceTypes) GetTypes() []*ResourceType {
@@ -8852,7 +8968,7 @@ type ResourceType struct {
 
 func (x *ResourceType) Reset() {
 	*x = ResourceType{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8864,7 +8980,7 @@ func (x *ResourceType) String() string {
 func (*ResourceType) ProtoMessage() {}
 
 func (x *ResourceType) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8877,7 +8993,7 @@ func (x *ResourceType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceType.ProtoReflect.Descriptor instead.
 func (*ResourceType) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ResourceType) GetName() string {
@@ -8952,7 +9068,7 @@ type TypeError struct {
 
 func (x *TypeError) Reset() {
 	*x = TypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8964,7 +9080,7 @@ func (x *TypeError) String() string {
 func (*TypeError) ProtoMessage() {}
 
 func (x *TypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8977,7 +9093,7 @@ func (x *TypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypeError.ProtoReflect.Descriptor instead.
 func (*TypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *TypeError) GetKind() TypeErrorKind {
@@ -9046,7 +9162,7 @@ type ChainEnd struct {
 
 func (x *ChainEnd) Reset() {
 	*x = ChainEnd{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9058,7 +9174,7 @@ func (x *ChainEnd) String() string {
 func (*ChainEnd) ProtoMessage() {}
 
 func (x *ChainEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9071,7 +9187,7 @@ func (x *ChainEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainEnd.ProtoReflect.Descriptor instead.
 func (*ChainEnd) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ChainEnd) GetResourceUri() string {
@@ -9117,7 +9233,7 @@ type GetResourceTypesRequest struct {
 
 func (x *GetResourceTypesRequest) Reset() {
 	*x = GetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9129,7 +9245,7 @@ func (x *GetResourceTypesRequest) String() string {
 func (*GetResourceTypesRequest) ProtoMessage() {}
 
 func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9142,7 +9258,7 @@ func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *GetResourceTypesRequest) GetProjectName() string {
@@ -9181,7 +9297,7 @@ type GetResourceTypesResponse struct {
 
 func (x *GetResourceTypesResponse) Reset() {
 	*x = GetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9193,7 +9309,7 @@ func (x *GetResourceTypesResponse) String() string {
 func (*GetResourceTypesResponse) ProtoMessage() {}
 
 func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9206,7 +9322,7 @@ func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *GetResourceTypesResponse) GetResourceTypes() *ResourceTypes {
@@ -9250,7 +9366,7 @@ type SetResourceTypesRequest struct {
 
 func (x *SetResourceTypesRequest) Reset() {
 	*x = SetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9262,7 +9378,7 @@ func (x *SetResourceTypesRequest) String() string {
 func (*SetResourceTypesRequest) ProtoMessage() {}
 
 func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9275,7 +9391,7 @@ func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SetResourceTypesRequest) GetProjectName() string {
@@ -9326,7 +9442,7 @@ type SetResourceTypesResponse struct {
 
 func (x *SetResourceTypesResponse) Reset() {
 	*x = SetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9338,7 +9454,7 @@ func (x *SetResourceTypesResponse) String() string {
 func (*SetResourceTypesResponse) ProtoMessage() {}
 
 func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9351,7 +9467,7 @@ func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SetResourceTypesResponse) GetChanged() bool {
@@ -9388,7 +9504,7 @@ type ListStoredTypeErrorsRequest struct {
 
 func (x *ListStoredTypeErrorsRequest) Reset() {
 	*x = ListStoredTypeErrorsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9400,7 +9516,7 @@ func (x *ListStoredTypeErrorsRequest) String() string {
 func (*ListStoredTypeErrorsRequest) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9413,7 +9529,7 @@ func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ListStoredTypeErrorsRequest) GetProjectName() string {
@@ -9466,7 +9582,7 @@ type ListStoredTypeErrorsResponse struct {
 
 func (x *ListStoredTypeErrorsResponse) Reset() {
 	*x = ListStoredTypeErrorsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9478,7 +9594,7 @@ func (x *ListStoredTypeErrorsResponse) String() string {
 func (*ListStoredTypeErrorsResponse) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9491,7 +9607,7 @@ func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ListStoredTypeErrorsResponse) GetErrors() []*StoredTypeError {
@@ -9533,7 +9649,7 @@ type StoredTypeError struct {
 
 func (x *StoredTypeError) Reset() {
 	*x = StoredTypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9545,7 +9661,7 @@ func (x *StoredTypeError) String() string {
 func (*StoredTypeError) ProtoMessage() {}
 
 func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9558,7 +9674,7 @@ func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredTypeError.ProtoReflect.Descriptor instead.
 func (*StoredTypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *StoredTypeError) GetError() *TypeError {
@@ -9606,7 +9722,7 @@ type DescribePrincipalsRequest struct {
 
 func (x *DescribePrincipalsRequest) Reset() {
 	*x = DescribePrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9618,7 +9734,7 @@ func (x *DescribePrincipalsRequest) String() string {
 func (*DescribePrincipalsRequest) ProtoMessage() {}
 
 func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9631,7 +9747,7 @@ func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DescribePrincipalsRequest) GetProjectName() string {
@@ -9675,7 +9791,7 @@ type DescribePrincipalsResponse struct {
 
 func (x *DescribePrincipalsResponse) Reset() {
 	*x = DescribePrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9687,7 +9803,7 @@ func (x *DescribePrincipalsResponse) String() string {
 func (*DescribePrincipalsResponse) ProtoMessage() {}
 
 func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9700,7 +9816,7 @@ func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DescribePrincipalsResponse) GetPrincipals() []*NamedPrincipal {
@@ -9730,7 +9846,7 @@ type NamedPrincipal struct {
 
 func (x *NamedPrincipal) Reset() {
 	*x = NamedPrincipal{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9742,7 +9858,7 @@ func (x *NamedPrincipal) String() string {
 func (*NamedPrincipal) ProtoMessage() {}
 
 func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9755,7 +9871,7 @@ func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedPrincipal.ProtoReflect.Descriptor instead.
 func (*NamedPrincipal) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NamedPrincipal) GetPrincipalId() string {
@@ -9785,7 +9901,7 @@ type ParseConditionsRequest struct {
 
 func (x *ParseConditionsRequest) Reset() {
 	*x = ParseConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9797,7 +9913,7 @@ func (x *ParseConditionsRequest) String() string {
 func (*ParseConditionsRequest) ProtoMessage() {}
 
 func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9810,7 +9926,7 @@ func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParseConditionsRequest.ProtoReflect.Descriptor instead.
 func (*ParseConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ParseConditionsRequest) GetProjectName() string {
@@ -9841,7 +9957,7 @@ type ParseConditionsResponse struct {
 
 func (x *ParseConditionsResponse) Reset() {
 	*x = ParseConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9853,7 +9969,7 @@ func (x *ParseConditionsResponse) String() string {
 func (*ParseConditionsResponse) ProtoMessage() {}
 
 func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9866,7 +9982,7 @@ func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParseConditionsResponse.ProtoReflect.Descriptor instead.
 func (*ParseConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ParseConditionsResponse) GetConditions() []string {
@@ -9906,7 +10022,7 @@ type ListPeopleRequest struct {
 
 func (x *ListPeopleRequest) Reset() {
 	*x = ListPeopleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9918,7 +10034,7 @@ func (x *ListPeopleRequest) String() string {
 func (*ListPeopleRequest) ProtoMessage() {}
 
 func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9931,7 +10047,7 @@ func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeopleRequest.ProtoReflect.Descriptor instead.
 func (*ListPeopleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListPeopleRequest) GetProjectName() string {
@@ -10006,7 +10122,7 @@ type ListPeopleResponse struct {
 
 func (x *ListPeopleResponse) Reset() {
 	*x = ListPeopleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10018,7 +10134,7 @@ func (x *ListPeopleResponse) String() string {
 func (*ListPeopleResponse) ProtoMessage() {}
 
 func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10031,7 +10147,7 @@ func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeopleResponse.ProtoReflect.Descriptor instead.
 func (*ListPeopleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListPeopleResponse) GetPeople() []*TenantPerson {
@@ -10109,7 +10225,7 @@ type TenantPerson struct {
 
 func (x *TenantPerson) Reset() {
 	*x = TenantPerson{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10121,7 +10237,7 @@ func (x *TenantPerson) String() string {
 func (*TenantPerson) ProtoMessage() {}
 
 func (x *TenantPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10134,7 +10250,7 @@ func (x *TenantPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPerson.ProtoReflect.Descriptor instead.
 func (*TenantPerson) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{110}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *TenantPerson) GetPrincipalId() string {
@@ -10214,7 +10330,7 @@ type TenantAccess struct {
 
 func (x *TenantAccess) Reset() {
 	*x = TenantAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10226,7 +10342,7 @@ func (x *TenantAccess) String() string {
 func (*TenantAccess) ProtoMessage() {}
 
 func (x *TenantAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10239,7 +10355,7 @@ func (x *TenantAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantAccess.ProtoReflect.Descriptor instead.
 func (*TenantAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{111}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *TenantAccess) GetRole() string {
@@ -10400,7 +10516,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0epublic_message\x18\x03 \x01(\tR\rpublicMessage\x12+\n" +
 	"\x05facts\x18\x04 \x01(\v2\x15.access.v1.CauseFactsR\x05facts\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x16\n" +
-	"\x06advice\x18\x06 \x01(\tR\x06advice\"\x8f\x04\n" +
+	"\x06advice\x18\x06 \x01(\tR\x06advice\"\xa3\x04\n" +
 	"\n" +
 	"CauseFacts\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
@@ -10422,7 +10538,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\tcondition\x18\f \x01(\v2\x19.access.v1.UnmetConditionH\x00R\tcondition\x88\x01\x01\x120\n" +
 	"\x04stop\x18\r \x01(\v2\x17.access.v1.ResourceStopH\x01R\x04stop\x88\x01\x01\x12\x18\n" +
 	"\amapping\x18\x0e \x01(\tR\amapping\x12,\n" +
-	"\x05event\x18\x0f \x01(\v2\x11.history.v1.EventH\x02R\x05event\x88\x01\x01B\f\n" +
+	"\x05event\x18\x0f \x01(\v2\x11.history.v1.EventH\x02R\x05event\x88\x01\x01\x12\x12\n" +
+	"\x04pass\x18\x10 \x01(\tR\x04passB\f\n" +
 	"\n" +
 	"_conditionB\a\n" +
 	"\x05_stopB\b\n" +
@@ -10441,7 +10558,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\xab\a\n" +
+	"\v_more_links\"\x80\b\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -10461,7 +10578,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"chain_ends\x18\r \x03(\v2\x13.access.v1.ChainEndR\tchainEnds\x12*\n" +
 	"\x0esearched_below\x18\x0e \x01(\tH\x05R\rsearchedBelow\x88\x01\x01\x120\n" +
 	"\x11unmet_requirement\x18\x0f \x01(\tH\x06R\x10unmetRequirement\x88\x01\x01\x121\n" +
-	"\x05cause\x18\x10 \x01(\v2\x16.access.v1.DenialCauseH\aR\x05cause\x88\x01\x01B\r\n" +
+	"\x05cause\x18\x10 \x01(\v2\x16.access.v1.DenialCauseH\aR\x05cause\x88\x01\x01\x12A\n" +
+	"\rblocking_link\x18\x11 \x01(\v2\x17.access.v1.BlockingLinkH\bR\fblockingLink\x88\x01\x01B\r\n" +
 	"\v_closed_offB\x10\n" +
 	"\x0e_closed_parentB\x15\n" +
 	"\x13_held_conditionallyB\a\n" +
@@ -10470,7 +10588,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\b_blockedB\x11\n" +
 	"\x0f_searched_belowB\x14\n" +
 	"\x12_unmet_requirementB\b\n" +
-	"\x06_cause\"\\\n" +
+	"\x06_causeB\x10\n" +
+	"\x0e_blocking_link\"\x96\x01\n" +
+	"\fBlockingLink\x12(\n" +
+	"\x04link\x18\x01 \x01(\v2\x14.permissions.v1.LinkR\x04link\x12!\n" +
+	"\fpass_missing\x18\x02 \x01(\bR\vpassMissing\x12.\n" +
+	"\x06source\x18\x03 \x01(\v2\x11.access.v1.SourceH\x00R\x06source\x88\x01\x01B\t\n" +
+	"\a_source\"\\\n" +
 	"\fClosedParent\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
 	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xe2\x01\n" +
@@ -10715,7 +10839,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xd5\x02\n" +
+	"\v_pagination\"\x8d\x03\n" +
 	"\x06Ending\x120\n" +
 	"\x05until\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
@@ -10726,9 +10850,11 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x04role\x18\x05 \x01(\v2\x17.history.v1.NamedRecordH\x01R\x04role\x88\x01\x01\x12\x14\n" +
 	"\x05group\x18\x06 \x01(\tR\x05group\x12\x19\n" +
 	"\bkey_name\x18\a \x01(\tR\akeyName\x12\x1a\n" +
-	"\beveryone\x18\b \x01(\bR\beveryoneB\r\n" +
+	"\beveryone\x18\b \x01(\bR\beveryone\x12-\n" +
+	"\x04link\x18\t \x01(\v2\x14.permissions.v1.LinkH\x02R\x04link\x88\x01\x01B\r\n" +
 	"\v_permissionB\a\n" +
-	"\x05_role\"\xe6\x01\n" +
+	"\x05_roleB\a\n" +
+	"\x05_link\"\xe6\x01\n" +
 	"\x11SignReviewRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12#\n" +
@@ -10985,13 +11111,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\tR\x05token\"d\n" +
 	"\x19DescribeResourcesResponse\x121\n" +
 	"\tresources\x18\x01 \x03(\v2\x13.access.v1.ResourceR\tresources\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\x89\x01\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xc4\x01\n" +
 	"\bResource\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1f\n" +
 	"\vparent_uris\x18\x03 \x03(\tR\n" +
 	"parentUris\x12\x16\n" +
-	"\x06closed\x18\x04 \x01(\bR\x06closed\"\xc4\x02\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\x129\n" +
+	"\rlimited_links\x18\x05 \x03(\v2\x14.permissions.v1.LinkR\flimitedLinks\"\xc4\x02\n" +
 	"\x10ListLinksRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1a\n" +
@@ -11002,13 +11129,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x88\x01\x01\x12=\n" +
 	"\vconsistency\x18\x06 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18\a \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xac\x01\n" +
+	"\v_pagination\"\xe7\x01\n" +
 	"\x11ListLinksResponse\x12*\n" +
 	"\x05links\x18\x01 \x03(\v2\x14.permissions.v1.LinkR\x05links\x12F\n" +
 	"\n" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\x129\n" +
+	"\rlimited_links\x18\x04 \x03(\v2\x14.permissions.v1.LinkR\flimitedLinksB\r\n" +
 	"\v_pagination\"\xa2\a\n" +
 	"\x14GetListFilterRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -11338,7 +11466,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x1c\n" +
 	"\tresources\x18\x05 \x01(\x05R\tresources\x125\n" +
 	"\x05until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01B\b\n" +
-	"\x06_until*\xd0\x01\n" +
+	"\x06_until*\xe2\x01\n" +
 	"\fDenialReason\x12\x1d\n" +
 	"\x19DENIAL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12NO_SUCH_PERMISSION\x10\x01\x12\x11\n" +
@@ -11348,7 +11476,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\aSTOPPED\x10\x05\x12\x15\n" +
 	"\x11CONDITION_NOT_MET\x10\x06\x12\x17\n" +
 	"\x13REQUIREMENT_NOT_MET\x10\a\x12\x17\n" +
-	"\x13STOPPED_ON_RESOURCE\x10\b*\xe1\x01\n" +
+	"\x13STOPPED_ON_RESOURCE\x10\b\x12\x10\n" +
+	"\fLINK_LIMITED\x10\t*\xe1\x01\n" +
 	"\bOperator\x12\x18\n" +
 	"\x14OPERATOR_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
@@ -11445,7 +11574,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 125)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -11464,394 +11593,401 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*CauseFacts)(nil),                    // 14: access.v1.CauseFacts
 	(*Source)(nil),                        // 15: access.v1.Source
 	(*Denial)(nil),                        // 16: access.v1.Denial
-	(*ClosedParent)(nil),                  // 17: access.v1.ClosedParent
-	(*UnmetCondition)(nil),                // 18: access.v1.UnmetCondition
-	(*ListHoldersRequest)(nil),            // 19: access.v1.ListHoldersRequest
-	(*ListHoldersResponse)(nil),           // 20: access.v1.ListHoldersResponse
-	(*Holder)(nil),                        // 21: access.v1.Holder
-	(*ListResourcesRequest)(nil),          // 22: access.v1.ListResourcesRequest
-	(*ListResourcesResponse)(nil),         // 23: access.v1.ListResourcesResponse
-	(*ListHeldPermissionsRequest)(nil),    // 24: access.v1.ListHeldPermissionsRequest
-	(*ListHeldPermissionsResponse)(nil),   // 25: access.v1.ListHeldPermissionsResponse
-	(*DescribeGrantsRequest)(nil),         // 26: access.v1.DescribeGrantsRequest
-	(*GrantName)(nil),                     // 27: access.v1.GrantName
-	(*DescribeGrantsResponse)(nil),        // 28: access.v1.DescribeGrantsResponse
-	(*GrantDescription)(nil),              // 29: access.v1.GrantDescription
-	(*SearchRequest)(nil),                 // 30: access.v1.SearchRequest
-	(*SearchResponse)(nil),                // 31: access.v1.SearchResponse
-	(*ListChildResourcesRequest)(nil),     // 32: access.v1.ListChildResourcesRequest
-	(*ListChildResourcesResponse)(nil),    // 33: access.v1.ListChildResourcesResponse
-	(*ListEndingsRequest)(nil),            // 34: access.v1.ListEndingsRequest
-	(*ListEndingsResponse)(nil),           // 35: access.v1.ListEndingsResponse
-	(*Ending)(nil),                        // 36: access.v1.Ending
-	(*SignReviewRequest)(nil),             // 37: access.v1.SignReviewRequest
-	(*SignReviewResponse)(nil),            // 38: access.v1.SignReviewResponse
-	(*Group)(nil),                         // 39: access.v1.Group
-	(*CreateGroupRequest)(nil),            // 40: access.v1.CreateGroupRequest
-	(*CreateGroupResponse)(nil),           // 41: access.v1.CreateGroupResponse
-	(*GetGroupRequest)(nil),               // 42: access.v1.GetGroupRequest
-	(*GetGroupResponse)(nil),              // 43: access.v1.GetGroupResponse
-	(*DeleteGroupRequest)(nil),            // 44: access.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),           // 45: access.v1.DeleteGroupResponse
-	(*ListGroupsRequest)(nil),             // 46: access.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),            // 47: access.v1.ListGroupsResponse
-	(*AddGroupMembersRequest)(nil),        // 48: access.v1.AddGroupMembersRequest
-	(*AddGroupMembersResponse)(nil),       // 49: access.v1.AddGroupMembersResponse
-	(*RemoveGroupMembersRequest)(nil),     // 50: access.v1.RemoveGroupMembersRequest
-	(*RemoveGroupMembersResponse)(nil),    // 51: access.v1.RemoveGroupMembersResponse
-	(*ListGroupMembersRequest)(nil),       // 52: access.v1.ListGroupMembersRequest
-	(*ListGroupMembersResponse)(nil),      // 53: access.v1.ListGroupMembersResponse
-	(*Membership)(nil),                    // 54: access.v1.Membership
-	(*SetRoleConditionsRequest)(nil),      // 55: access.v1.SetRoleConditionsRequest
-	(*SetRoleConditionsResponse)(nil),     // 56: access.v1.SetRoleConditionsResponse
-	(*StopPrincipalRequest)(nil),          // 57: access.v1.StopPrincipalRequest
-	(*StopPrincipalResponse)(nil),         // 58: access.v1.StopPrincipalResponse
-	(*StopReceipt)(nil),                   // 59: access.v1.StopReceipt
-	(*StartPrincipalRequest)(nil),         // 60: access.v1.StartPrincipalRequest
-	(*StartPrincipalResponse)(nil),        // 61: access.v1.StartPrincipalResponse
-	(*ListStoppedPrincipalsRequest)(nil),  // 62: access.v1.ListStoppedPrincipalsRequest
-	(*ListStoppedPrincipalsResponse)(nil), // 63: access.v1.ListStoppedPrincipalsResponse
-	(*CreateScopedRoleRequest)(nil),       // 64: access.v1.CreateScopedRoleRequest
-	(*CreateScopedRoleResponse)(nil),      // 65: access.v1.CreateScopedRoleResponse
-	(*ListScopedRolesRequest)(nil),        // 66: access.v1.ListScopedRolesRequest
-	(*ListScopedRolesResponse)(nil),       // 67: access.v1.ListScopedRolesResponse
-	(*CreateScopedGroupRequest)(nil),      // 68: access.v1.CreateScopedGroupRequest
-	(*CreateScopedGroupResponse)(nil),     // 69: access.v1.CreateScopedGroupResponse
-	(*ListScopedGroupsRequest)(nil),       // 70: access.v1.ListScopedGroupsRequest
-	(*ListScopedGroupsResponse)(nil),      // 71: access.v1.ListScopedGroupsResponse
-	(*DescribeResourcesRequest)(nil),      // 72: access.v1.DescribeResourcesRequest
-	(*DescribeResourcesResponse)(nil),     // 73: access.v1.DescribeResourcesResponse
-	(*Resource)(nil),                      // 74: access.v1.Resource
-	(*ListLinksRequest)(nil),              // 75: access.v1.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 76: access.v1.ListLinksResponse
-	(*GetListFilterRequest)(nil),          // 77: access.v1.GetListFilterRequest
-	(*GetListFilterResponse)(nil),         // 78: access.v1.GetListFilterResponse
-	(*Expression)(nil),                    // 79: access.v1.Expression
-	(*Column)(nil),                        // 80: access.v1.Column
-	(*UpdatePermissionRulesRequest)(nil),  // 81: access.v1.UpdatePermissionRulesRequest
-	(*SplitPermissionRequest)(nil),        // 82: access.v1.SplitPermissionRequest
-	(*SplitPermissionResponse)(nil),       // 83: access.v1.SplitPermissionResponse
-	(*SplitCounts)(nil),                   // 84: access.v1.SplitCounts
-	(*UpdatePermissionRulesResponse)(nil), // 85: access.v1.UpdatePermissionRulesResponse
-	(*RequirementResult)(nil),             // 86: access.v1.RequirementResult
-	(*ResourceStop)(nil),                  // 87: access.v1.ResourceStop
-	(*HolderException)(nil),               // 88: access.v1.HolderException
-	(*StopOnResourceRequest)(nil),         // 89: access.v1.StopOnResourceRequest
-	(*StopOnResourceResponse)(nil),        // 90: access.v1.StopOnResourceResponse
-	(*RemainingAccess)(nil),               // 91: access.v1.RemainingAccess
-	(*StartOnResourceRequest)(nil),        // 92: access.v1.StartOnResourceRequest
-	(*StartOnResourceResponse)(nil),       // 93: access.v1.StartOnResourceResponse
-	(*ListResourceStopsRequest)(nil),      // 94: access.v1.ListResourceStopsRequest
-	(*ListResourceStopsResponse)(nil),     // 95: access.v1.ListResourceStopsResponse
-	(*ResourceTypes)(nil),                 // 96: access.v1.ResourceTypes
-	(*ResourceType)(nil),                  // 97: access.v1.ResourceType
-	(*TypeError)(nil),                     // 98: access.v1.TypeError
-	(*ChainEnd)(nil),                      // 99: access.v1.ChainEnd
-	(*GetResourceTypesRequest)(nil),       // 100: access.v1.GetResourceTypesRequest
-	(*GetResourceTypesResponse)(nil),      // 101: access.v1.GetResourceTypesResponse
-	(*SetResourceTypesRequest)(nil),       // 102: access.v1.SetResourceTypesRequest
-	(*SetResourceTypesResponse)(nil),      // 103: access.v1.SetResourceTypesResponse
-	(*ListStoredTypeErrorsRequest)(nil),   // 104: access.v1.ListStoredTypeErrorsRequest
-	(*ListStoredTypeErrorsResponse)(nil),  // 105: access.v1.ListStoredTypeErrorsResponse
-	(*StoredTypeError)(nil),               // 106: access.v1.StoredTypeError
-	(*DescribePrincipalsRequest)(nil),     // 107: access.v1.DescribePrincipalsRequest
-	(*DescribePrincipalsResponse)(nil),    // 108: access.v1.DescribePrincipalsResponse
-	(*NamedPrincipal)(nil),                // 109: access.v1.NamedPrincipal
-	(*ParseConditionsRequest)(nil),        // 110: access.v1.ParseConditionsRequest
-	(*ParseConditionsResponse)(nil),       // 111: access.v1.ParseConditionsResponse
-	(*ListPeopleRequest)(nil),             // 112: access.v1.ListPeopleRequest
-	(*ListPeopleResponse)(nil),            // 113: access.v1.ListPeopleResponse
-	(*TenantPerson)(nil),                  // 114: access.v1.TenantPerson
-	(*TenantAccess)(nil),                  // 115: access.v1.TenantAccess
-	nil,                                   // 116: access.v1.Question.ValuesEntry
-	nil,                                   // 117: access.v1.Problem.MetadataEntry
-	nil,                                   // 118: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 119: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 120: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 121: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 122: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 123: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 124: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 125: access.v1.GetListFilterRequest.FixedColumnsEntry
-	nil,                                   // 126: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 127: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 128: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 129: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 130: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 131: permissions.v1.Omitted
-	(*v11.Event)(nil),                     // 132: history.v1.Event
-	(*v11.NamedRecord)(nil),               // 133: history.v1.NamedRecord
-	(*timestamppb.Timestamp)(nil),         // 134: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 135: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 136: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 137: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 138: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 139: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 140: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 141: history.v1.RecordType
+	(*BlockingLink)(nil),                  // 17: access.v1.BlockingLink
+	(*ClosedParent)(nil),                  // 18: access.v1.ClosedParent
+	(*UnmetCondition)(nil),                // 19: access.v1.UnmetCondition
+	(*ListHoldersRequest)(nil),            // 20: access.v1.ListHoldersRequest
+	(*ListHoldersResponse)(nil),           // 21: access.v1.ListHoldersResponse
+	(*Holder)(nil),                        // 22: access.v1.Holder
+	(*ListResourcesRequest)(nil),          // 23: access.v1.ListResourcesRequest
+	(*ListResourcesResponse)(nil),         // 24: access.v1.ListResourcesResponse
+	(*ListHeldPermissionsRequest)(nil),    // 25: access.v1.ListHeldPermissionsRequest
+	(*ListHeldPermissionsResponse)(nil),   // 26: access.v1.ListHeldPermissionsResponse
+	(*DescribeGrantsRequest)(nil),         // 27: access.v1.DescribeGrantsRequest
+	(*GrantName)(nil),                     // 28: access.v1.GrantName
+	(*DescribeGrantsResponse)(nil),        // 29: access.v1.DescribeGrantsResponse
+	(*GrantDescription)(nil),              // 30: access.v1.GrantDescription
+	(*SearchRequest)(nil),                 // 31: access.v1.SearchRequest
+	(*SearchResponse)(nil),                // 32: access.v1.SearchResponse
+	(*ListChildResourcesRequest)(nil),     // 33: access.v1.ListChildResourcesRequest
+	(*ListChildResourcesResponse)(nil),    // 34: access.v1.ListChildResourcesResponse
+	(*ListEndingsRequest)(nil),            // 35: access.v1.ListEndingsRequest
+	(*ListEndingsResponse)(nil),           // 36: access.v1.ListEndingsResponse
+	(*Ending)(nil),                        // 37: access.v1.Ending
+	(*SignReviewRequest)(nil),             // 38: access.v1.SignReviewRequest
+	(*SignReviewResponse)(nil),            // 39: access.v1.SignReviewResponse
+	(*Group)(nil),                         // 40: access.v1.Group
+	(*CreateGroupRequest)(nil),            // 41: access.v1.CreateGroupRequest
+	(*CreateGroupResponse)(nil),           // 42: access.v1.CreateGroupResponse
+	(*GetGroupRequest)(nil),               // 43: access.v1.GetGroupRequest
+	(*GetGroupResponse)(nil),              // 44: access.v1.GetGroupResponse
+	(*DeleteGroupRequest)(nil),            // 45: access.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),           // 46: access.v1.DeleteGroupResponse
+	(*ListGroupsRequest)(nil),             // 47: access.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),            // 48: access.v1.ListGroupsResponse
+	(*AddGroupMembersRequest)(nil),        // 49: access.v1.AddGroupMembersRequest
+	(*AddGroupMembersResponse)(nil),       // 50: access.v1.AddGroupMembersResponse
+	(*RemoveGroupMembersRequest)(nil),     // 51: access.v1.RemoveGroupMembersRequest
+	(*RemoveGroupMembersResponse)(nil),    // 52: access.v1.RemoveGroupMembersResponse
+	(*ListGroupMembersRequest)(nil),       // 53: access.v1.ListGroupMembersRequest
+	(*ListGroupMembersResponse)(nil),      // 54: access.v1.ListGroupMembersResponse
+	(*Membership)(nil),                    // 55: access.v1.Membership
+	(*SetRoleConditionsRequest)(nil),      // 56: access.v1.SetRoleConditionsRequest
+	(*SetRoleConditionsResponse)(nil),     // 57: access.v1.SetRoleConditionsResponse
+	(*StopPrincipalRequest)(nil),          // 58: access.v1.StopPrincipalRequest
+	(*StopPrincipalResponse)(nil),         // 59: access.v1.StopPrincipalResponse
+	(*StopReceipt)(nil),                   // 60: access.v1.StopReceipt
+	(*StartPrincipalRequest)(nil),         // 61: access.v1.StartPrincipalRequest
+	(*StartPrincipalResponse)(nil),        // 62: access.v1.StartPrincipalResponse
+	(*ListStoppedPrincipalsRequest)(nil),  // 63: access.v1.ListStoppedPrincipalsRequest
+	(*ListStoppedPrincipalsResponse)(nil), // 64: access.v1.ListStoppedPrincipalsResponse
+	(*CreateScopedRoleRequest)(nil),       // 65: access.v1.CreateScopedRoleRequest
+	(*CreateScopedRoleResponse)(nil),      // 66: access.v1.CreateScopedRoleResponse
+	(*ListScopedRolesRequest)(nil),        // 67: access.v1.ListScopedRolesRequest
+	(*ListScopedRolesResponse)(nil),       // 68: access.v1.ListScopedRolesResponse
+	(*CreateScopedGroupRequest)(nil),      // 69: access.v1.CreateScopedGroupRequest
+	(*CreateScopedGroupResponse)(nil),     // 70: access.v1.CreateScopedGroupResponse
+	(*ListScopedGroupsRequest)(nil),       // 71: access.v1.ListScopedGroupsRequest
+	(*ListScopedGroupsResponse)(nil),      // 72: access.v1.ListScopedGroupsResponse
+	(*DescribeResourcesRequest)(nil),      // 73: access.v1.DescribeResourcesRequest
+	(*DescribeResourcesResponse)(nil),     // 74: access.v1.DescribeResourcesResponse
+	(*Resource)(nil),                      // 75: access.v1.Resource
+	(*ListLinksRequest)(nil),              // 76: access.v1.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 77: access.v1.ListLinksResponse
+	(*GetListFilterRequest)(nil),          // 78: access.v1.GetListFilterRequest
+	(*GetListFilterResponse)(nil),         // 79: access.v1.GetListFilterResponse
+	(*Expression)(nil),                    // 80: access.v1.Expression
+	(*Column)(nil),                        // 81: access.v1.Column
+	(*UpdatePermissionRulesRequest)(nil),  // 82: access.v1.UpdatePermissionRulesRequest
+	(*SplitPermissionRequest)(nil),        // 83: access.v1.SplitPermissionRequest
+	(*SplitPermissionResponse)(nil),       // 84: access.v1.SplitPermissionResponse
+	(*SplitCounts)(nil),                   // 85: access.v1.SplitCounts
+	(*UpdatePermissionRulesResponse)(nil), // 86: access.v1.UpdatePermissionRulesResponse
+	(*RequirementResult)(nil),             // 87: access.v1.RequirementResult
+	(*ResourceStop)(nil),                  // 88: access.v1.ResourceStop
+	(*HolderException)(nil),               // 89: access.v1.HolderException
+	(*StopOnResourceRequest)(nil),         // 90: access.v1.StopOnResourceRequest
+	(*StopOnResourceResponse)(nil),        // 91: access.v1.StopOnResourceResponse
+	(*RemainingAccess)(nil),               // 92: access.v1.RemainingAccess
+	(*StartOnResourceRequest)(nil),        // 93: access.v1.StartOnResourceRequest
+	(*StartOnResourceResponse)(nil),       // 94: access.v1.StartOnResourceResponse
+	(*ListResourceStopsRequest)(nil),      // 95: access.v1.ListResourceStopsRequest
+	(*ListResourceStopsResponse)(nil),     // 96: access.v1.ListResourceStopsResponse
+	(*ResourceTypes)(nil),                 // 97: access.v1.ResourceTypes
+	(*ResourceType)(nil),                  // 98: access.v1.ResourceType
+	(*TypeError)(nil),                     // 99: access.v1.TypeError
+	(*ChainEnd)(nil),                      // 100: access.v1.ChainEnd
+	(*GetResourceTypesRequest)(nil),       // 101: access.v1.GetResourceTypesRequest
+	(*GetResourceTypesResponse)(nil),      // 102: access.v1.GetResourceTypesResponse
+	(*SetResourceTypesRequest)(nil),       // 103: access.v1.SetResourceTypesRequest
+	(*SetResourceTypesResponse)(nil),      // 104: access.v1.SetResourceTypesResponse
+	(*ListStoredTypeErrorsRequest)(nil),   // 105: access.v1.ListStoredTypeErrorsRequest
+	(*ListStoredTypeErrorsResponse)(nil),  // 106: access.v1.ListStoredTypeErrorsResponse
+	(*StoredTypeError)(nil),               // 107: access.v1.StoredTypeError
+	(*DescribePrincipalsRequest)(nil),     // 108: access.v1.DescribePrincipalsRequest
+	(*DescribePrincipalsResponse)(nil),    // 109: access.v1.DescribePrincipalsResponse
+	(*NamedPrincipal)(nil),                // 110: access.v1.NamedPrincipal
+	(*ParseConditionsRequest)(nil),        // 111: access.v1.ParseConditionsRequest
+	(*ParseConditionsResponse)(nil),       // 112: access.v1.ParseConditionsResponse
+	(*ListPeopleRequest)(nil),             // 113: access.v1.ListPeopleRequest
+	(*ListPeopleResponse)(nil),            // 114: access.v1.ListPeopleResponse
+	(*TenantPerson)(nil),                  // 115: access.v1.TenantPerson
+	(*TenantAccess)(nil),                  // 116: access.v1.TenantAccess
+	nil,                                   // 117: access.v1.Question.ValuesEntry
+	nil,                                   // 118: access.v1.Problem.MetadataEntry
+	nil,                                   // 119: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 120: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 121: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 122: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 123: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 124: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 125: access.v1.GetListFilterRequest.ValuesEntry
+	nil,                                   // 126: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 127: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 128: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 129: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 130: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 131: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 132: permissions.v1.Omitted
+	(*v11.Event)(nil),                     // 133: history.v1.Event
+	(*v11.NamedRecord)(nil),               // 134: history.v1.NamedRecord
+	(*timestamppb.Timestamp)(nil),         // 135: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 136: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 137: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 138: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 139: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 140: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 141: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 142: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	128, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	129, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	116, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	130, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	129, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	117, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	131, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	117, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	128, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	129, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	118, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	130, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	128, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	129, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	119, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	130, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	118, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	129, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	119, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	131, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	129, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	120, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	131, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	15,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	16,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	86,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	131, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
-	98,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
+	87,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
+	132, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	99,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
 	13,  // 22: access.v1.ExplainResponse.cause:type_name -> access.v1.DenialCause
 	14,  // 23: access.v1.DenialCause.facts:type_name -> access.v1.CauseFacts
-	18,  // 24: access.v1.CauseFacts.condition:type_name -> access.v1.UnmetCondition
-	87,  // 25: access.v1.CauseFacts.stop:type_name -> access.v1.ResourceStop
-	132, // 26: access.v1.CauseFacts.event:type_name -> history.v1.Event
-	133, // 27: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	133, // 28: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	132, // 29: access.v1.Source.granted:type_name -> history.v1.Event
-	133, // 30: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	134, // 31: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	130, // 32: access.v1.Source.links:type_name -> permissions.v1.Link
+	19,  // 24: access.v1.CauseFacts.condition:type_name -> access.v1.UnmetCondition
+	88,  // 25: access.v1.CauseFacts.stop:type_name -> access.v1.ResourceStop
+	133, // 26: access.v1.CauseFacts.event:type_name -> history.v1.Event
+	134, // 27: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	134, // 28: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	133, // 29: access.v1.Source.granted:type_name -> history.v1.Event
+	134, // 30: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	135, // 31: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	131, // 32: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 33: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	133, // 34: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	132, // 35: access.v1.Denial.revoked:type_name -> history.v1.Event
+	134, // 34: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	133, // 35: access.v1.Denial.revoked:type_name -> history.v1.Event
 	15,  // 36: access.v1.Denial.closed_off:type_name -> access.v1.Source
-	18,  // 37: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	17,  // 38: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
-	87,  // 39: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
+	19,  // 37: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
+	18,  // 38: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
+	88,  // 39: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
 	15,  // 40: access.v1.Denial.blocked:type_name -> access.v1.Source
-	99,  // 41: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
+	100, // 41: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
 	13,  // 42: access.v1.Denial.cause:type_name -> access.v1.DenialCause
-	15,  // 43: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	133, // 44: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	135, // 45: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 46: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	120, // 47: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	130, // 48: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
-	21,  // 49: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	136, // 50: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	131, // 51: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
-	98,  // 52: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
-	15,  // 53: access.v1.Holder.sources:type_name -> access.v1.Source
-	88,  // 54: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	135, // 55: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 56: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	129, // 57: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	121, // 58: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	130, // 59: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	136, // 60: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	21,  // 61: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	135, // 62: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 63: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	129, // 64: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	122, // 65: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	130, // 66: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	136, // 67: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	27,  // 68: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	128, // 69: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
-	29,  // 70: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	134, // 71: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	132, // 72: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	134, // 73: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	128, // 74: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 75: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	109, // 76: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	135, // 77: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 78: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	136, // 79: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	135, // 80: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 81: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
-	36,  // 82: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	136, // 83: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	134, // 84: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	133, // 85: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	133, // 86: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	134, // 87: access.v1.Group.until:type_name -> google.protobuf.Timestamp
-	39,  // 88: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	128, // 89: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
-	39,  // 90: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	135, // 91: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 92: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	39,  // 93: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	136, // 94: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	134, // 95: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	134, // 96: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	135, // 97: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 98: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
-	54,  // 99: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	136, // 100: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	134, // 101: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	137, // 102: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
-	59,  // 103: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	134, // 104: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	135, // 105: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 106: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	136, // 107: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	138, // 108: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	137, // 109: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	135, // 110: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 111: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	137, // 112: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	136, // 113: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	39,  // 114: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	135, // 115: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 116: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	39,  // 117: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	136, // 118: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	128, // 119: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 120: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	135, // 121: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 122: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 123: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	136, // 124: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	130, // 125: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	123, // 126: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	124, // 127: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	129, // 128: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	128, // 129: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	125, // 130: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
-	79,  // 131: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
-	79,  // 132: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
-	1,   // 133: access.v1.Expression.operator:type_name -> access.v1.Operator
-	79,  // 134: access.v1.Expression.operands:type_name -> access.v1.Expression
-	80,  // 135: access.v1.Expression.columns:type_name -> access.v1.Column
-	2,   // 136: access.v1.Column.type:type_name -> access.v1.ColumnType
-	139, // 137: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	139, // 138: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
-	84,  // 139: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
-	140, // 140: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
-	140, // 141: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
-	15,  // 142: access.v1.RequirementResult.sources:type_name -> access.v1.Source
-	16,  // 143: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
-	86,  // 144: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
-	59,  // 145: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
-	91,  // 146: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	135, // 147: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 148: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
-	87,  // 149: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	136, // 150: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	97,  // 151: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	126, // 152: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	130, // 153: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	127, // 154: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
-	3,   // 155: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	130, // 156: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	128, // 157: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
-	96,  // 158: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
-	96,  // 159: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
-	96,  // 160: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	135, // 161: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 162: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
-	106, // 163: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	136, // 164: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	98,  // 165: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	141, // 166: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	128, // 167: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	109, // 168: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	135, // 169: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	128, // 170: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
-	114, // 171: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
-	136, // 172: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	115, // 173: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
-	87,  // 174: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
-	134, // 175: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
-	4,   // 176: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 177: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 178: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	19,  // 179: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	112, // 180: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
-	22,  // 181: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	24,  // 182: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	26,  // 183: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	30,  // 184: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	32,  // 185: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	34,  // 186: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	37,  // 187: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	40,  // 188: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	42,  // 189: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	44,  // 190: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	46,  // 191: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	48,  // 192: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	50,  // 193: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	52,  // 194: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	55,  // 195: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	57,  // 196: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	60,  // 197: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	62,  // 198: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	64,  // 199: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	66,  // 200: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	68,  // 201: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	70,  // 202: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	72,  // 203: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	75,  // 204: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	77,  // 205: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	81,  // 206: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	110, // 207: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
-	82,  // 208: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
-	89,  // 209: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	92,  // 210: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	94,  // 211: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	100, // 212: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	102, // 213: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	104, // 214: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	107, // 215: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 216: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 217: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 218: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	20,  // 219: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	113, // 220: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
-	23,  // 221: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	25,  // 222: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	28,  // 223: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	31,  // 224: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	33,  // 225: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	35,  // 226: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	38,  // 227: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	41,  // 228: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	43,  // 229: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	45,  // 230: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	47,  // 231: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	49,  // 232: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	51,  // 233: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	53,  // 234: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	56,  // 235: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	58,  // 236: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	61,  // 237: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	63,  // 238: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	65,  // 239: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	67,  // 240: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	69,  // 241: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	71,  // 242: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	73,  // 243: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	76,  // 244: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	78,  // 245: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	85,  // 246: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	111, // 247: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
-	83,  // 248: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
-	90,  // 249: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	93,  // 250: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	95,  // 251: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	101, // 252: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	103, // 253: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	105, // 254: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	108, // 255: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	216, // [216:256] is the sub-list for method output_type
-	176, // [176:216] is the sub-list for method input_type
-	176, // [176:176] is the sub-list for extension type_name
-	176, // [176:176] is the sub-list for extension extendee
-	0,   // [0:176] is the sub-list for field type_name
+	17,  // 43: access.v1.Denial.blocking_link:type_name -> access.v1.BlockingLink
+	131, // 44: access.v1.BlockingLink.link:type_name -> permissions.v1.Link
+	15,  // 45: access.v1.BlockingLink.source:type_name -> access.v1.Source
+	15,  // 46: access.v1.ClosedParent.source:type_name -> access.v1.Source
+	134, // 47: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	136, // 48: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 49: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 50: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	131, // 51: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	22,  // 52: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
+	137, // 53: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	132, // 54: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	99,  // 55: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
+	15,  // 56: access.v1.Holder.sources:type_name -> access.v1.Source
+	89,  // 57: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
+	136, // 58: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 59: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 60: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	122, // 61: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	131, // 62: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	137, // 63: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	22,  // 64: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
+	136, // 65: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 66: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	130, // 67: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	123, // 68: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	131, // 69: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	137, // 70: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	28,  // 71: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
+	129, // 72: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	30,  // 73: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
+	135, // 74: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	133, // 75: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	135, // 76: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	129, // 77: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	75,  // 78: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
+	110, // 79: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
+	136, // 80: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 81: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	137, // 82: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	136, // 83: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 84: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	37,  // 85: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
+	137, // 86: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	135, // 87: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	134, // 88: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	134, // 89: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	131, // 90: access.v1.Ending.link:type_name -> permissions.v1.Link
+	135, // 91: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	40,  // 92: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
+	129, // 93: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	40,  // 94: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
+	136, // 95: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 96: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	40,  // 97: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
+	137, // 98: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	135, // 99: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	135, // 100: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	136, // 101: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 102: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	55,  // 103: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
+	137, // 104: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	135, // 105: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	138, // 106: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	60,  // 107: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
+	135, // 108: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	136, // 109: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 110: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	137, // 111: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	139, // 112: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	138, // 113: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	136, // 114: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 115: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	138, // 116: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	137, // 117: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	40,  // 118: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	136, // 119: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 120: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	40,  // 121: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	137, // 122: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	129, // 123: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	75,  // 124: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
+	131, // 125: access.v1.Resource.limited_links:type_name -> permissions.v1.Link
+	136, // 126: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 127: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	131, // 128: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	137, // 129: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	131, // 130: access.v1.ListLinksResponse.limited_links:type_name -> permissions.v1.Link
+	131, // 131: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	124, // 132: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	125, // 133: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	130, // 134: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	129, // 135: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	126, // 136: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	80,  // 137: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
+	80,  // 138: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
+	1,   // 139: access.v1.Expression.operator:type_name -> access.v1.Operator
+	80,  // 140: access.v1.Expression.operands:type_name -> access.v1.Expression
+	81,  // 141: access.v1.Expression.columns:type_name -> access.v1.Column
+	2,   // 142: access.v1.Column.type:type_name -> access.v1.ColumnType
+	140, // 143: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	140, // 144: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	85,  // 145: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
+	141, // 146: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
+	141, // 147: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	15,  // 148: access.v1.RequirementResult.sources:type_name -> access.v1.Source
+	16,  // 149: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
+	87,  // 150: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
+	60,  // 151: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
+	92,  // 152: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
+	136, // 153: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 154: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 155: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
+	137, // 156: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	98,  // 157: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
+	127, // 158: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	131, // 159: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	128, // 160: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	3,   // 161: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
+	131, // 162: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	129, // 163: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	97,  // 164: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
+	97,  // 165: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
+	97,  // 166: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
+	136, // 167: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 168: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	107, // 169: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
+	137, // 170: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	99,  // 171: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
+	142, // 172: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	129, // 173: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	110, // 174: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
+	136, // 175: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	129, // 176: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
+	115, // 177: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
+	137, // 178: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	116, // 179: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
+	88,  // 180: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
+	135, // 181: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
+	4,   // 182: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 183: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 184: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	20,  // 185: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	113, // 186: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
+	23,  // 187: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	25,  // 188: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	27,  // 189: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	31,  // 190: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	33,  // 191: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	35,  // 192: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	38,  // 193: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	41,  // 194: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	43,  // 195: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	45,  // 196: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	47,  // 197: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	49,  // 198: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	51,  // 199: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	53,  // 200: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	56,  // 201: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	58,  // 202: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	61,  // 203: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	63,  // 204: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	65,  // 205: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	67,  // 206: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	69,  // 207: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	71,  // 208: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	73,  // 209: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	76,  // 210: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	78,  // 211: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	82,  // 212: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	111, // 213: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
+	83,  // 214: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
+	90,  // 215: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	93,  // 216: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	95,  // 217: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	101, // 218: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	103, // 219: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	105, // 220: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	108, // 221: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 222: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 223: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 224: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	21,  // 225: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	114, // 226: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
+	24,  // 227: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	26,  // 228: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	29,  // 229: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	32,  // 230: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	34,  // 231: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	36,  // 232: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	39,  // 233: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	42,  // 234: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	44,  // 235: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	46,  // 236: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	48,  // 237: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	50,  // 238: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	52,  // 239: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	54,  // 240: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	57,  // 241: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	59,  // 242: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	62,  // 243: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	64,  // 244: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	66,  // 245: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	68,  // 246: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	70,  // 247: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	72,  // 248: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	74,  // 249: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	77,  // 250: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	79,  // 251: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	86,  // 252: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	112, // 253: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
+	84,  // 254: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
+	91,  // 255: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	94,  // 256: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	96,  // 257: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	102, // 258: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	104, // 259: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	106, // 260: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	109, // 261: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	222, // [222:262] is the sub-list for method output_type
+	182, // [182:222] is the sub-list for method input_type
+	182, // [182:182] is the sub-list for extension type_name
+	182, // [182:182] is the sub-list for extension extendee
+	0,   // [0:182] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -11867,7 +12003,7 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[10].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[11].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[12].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[14].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[13].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[15].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[16].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[17].OneofWrappers = []any{}
@@ -11875,56 +12011,57 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[19].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[20].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[21].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[25].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[27].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[22].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[29].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[30].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[31].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[32].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[35].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[37].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[36].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[38].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[42].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[43].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[45].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[47].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[44].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[46].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[48].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[49].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[50].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[52].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[54].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[51].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[53].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[55].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[57].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[56].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[58].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[59].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[61].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[62].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[65].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[66].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[67].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[71].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[68].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[72].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[73].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[74].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[77].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[81].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[78].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[80].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[82].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[83].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[86].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[89].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[84].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[87].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[90].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[91].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[98].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[92].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[99].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[100].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[101].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[108].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[102].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[109].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[111].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[110].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[112].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -11933,7 +12070,7 @@ func file_proto_access_v1_access_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   124,
+			NumMessages:   125,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

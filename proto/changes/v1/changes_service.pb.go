@@ -617,11 +617,13 @@ type Change struct {
 	//	*Change_CreateBackupKey
 	//	*Change_UpdateDeployment
 	//	*Change_SignReview
+	//	*Change_PutLink
+	//	*Change_DeleteLink
 	Change isChange_Change `protobuf_oneof:"change"`
 	// The expiry of what the change grants or creates: a time, such as 2027-01-05T17:00, or a
 	// duration (TTL), such as 8h or 14d. A date without a time includes that whole day. A time
-	// without a zone is in UTC. If the grant, membership or key already exists, the later expiry
-	// wins, and no expiry counts as the latest.
+	// without a zone is in UTC. If the grant, membership, link or key already exists, the later
+	// expiry wins, and no expiry counts as the latest.
 	//
 	// For a change that removes access, this schedules the removal. It never extends an existing
 	// expiry.
@@ -1027,6 +1029,24 @@ func (x *Change) GetSignReview() *v12.SignReviewRequest {
 	return nil
 }
 
+func (x *Change) GetPutLink() *PutLinkRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_PutLink); ok {
+			return x.PutLink
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetDeleteLink() *DeleteLinkRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_DeleteLink); ok {
+			return x.DeleteLink
+		}
+	}
+	return nil
+}
+
 func (x *Change) GetUntil() string {
 	if x != nil && x.Until != nil {
 		return *x.Until
@@ -1185,7 +1205,7 @@ type Change_LinkResource struct {
 }
 
 type Change_UnlinkResource struct {
-	// Remove a link.
+	// Remove the links from a resource to a parent.
 	UnlinkResource *UnlinkResourceRequest `protobuf:"bytes,31,opt,name=unlink_resource,json=unlinkResource,proto3,oneof"`
 }
 
@@ -1237,6 +1257,16 @@ type Change_UpdateDeployment struct {
 type Change_SignReview struct {
 	// Record an access review, atomically with the removals that it has decided.
 	SignReview *v12.SignReviewRequest `protobuf:"bytes,41,opt,name=sign_review,json=signReview,proto3,oneof"`
+}
+
+type Change_PutLink struct {
+	// Add a link that can have limits and expire, or replace one link with another.
+	PutLink *PutLinkRequest `protobuf:"bytes,42,opt,name=put_link,json=putLink,proto3,oneof"`
+}
+
+type Change_DeleteLink struct {
+	// Remove the link that has exactly these limits.
+	DeleteLink *DeleteLinkRequest `protobuf:"bytes,43,opt,name=delete_link,json=deleteLink,proto3,oneof"`
 }
 
 func (*Change_CreatePermission) isChange_Change() {}
@@ -1318,6 +1348,10 @@ func (*Change_CreateBackupKey) isChange_Change() {}
 func (*Change_UpdateDeployment) isChange_Change() {}
 
 func (*Change_SignReview) isChange_Change() {}
+
+func (*Change_PutLink) isChange_Change() {}
+
+func (*Change_DeleteLink) isChange_Change() {}
 
 // ApplyResponse contains the results of a transaction.
 type ApplyResponse struct {
@@ -2139,6 +2173,8 @@ type Result struct {
 	//	*Result_CreateBackupKey
 	//	*Result_UpdateDeployment
 	//	*Result_SignReview
+	//	*Result_PutLink
+	//	*Result_DeleteLink
 	Result        isResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2532,6 +2568,24 @@ func (x *Result) GetSignReview() *v12.SignReviewResponse {
 	return nil
 }
 
+func (x *Result) GetPutLink() *PutLinkResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_PutLink); ok {
+			return x.PutLink
+		}
+	}
+	return nil
+}
+
+func (x *Result) GetDeleteLink() *DeleteLinkResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_DeleteLink); ok {
+			return x.DeleteLink
+		}
+	}
+	return nil
+}
+
 type isResult_Result interface {
 	isResult_Result()
 }
@@ -2731,6 +2785,16 @@ type Result_SignReview struct {
 	SignReview *v12.SignReviewResponse `protobuf:"bytes,41,opt,name=sign_review,json=signReview,proto3,oneof"`
 }
 
+type Result_PutLink struct {
+	// Whether the links changed.
+	PutLink *PutLinkResponse `protobuf:"bytes,42,opt,name=put_link,json=putLink,proto3,oneof"`
+}
+
+type Result_DeleteLink struct {
+	// Whether the link existed.
+	DeleteLink *DeleteLinkResponse `protobuf:"bytes,43,opt,name=delete_link,json=deleteLink,proto3,oneof"`
+}
+
 func (*Result_CreatePermission) isResult_Result() {}
 
 func (*Result_UpdatePermission) isResult_Result() {}
@@ -2808,6 +2872,10 @@ func (*Result_CreateBackupKey) isResult_Result() {}
 func (*Result_UpdateDeployment) isResult_Result() {}
 
 func (*Result_SignReview) isResult_Result() {}
+
+func (*Result_PutLink) isResult_Result() {}
+
+func (*Result_DeleteLink) isResult_Result() {}
 
 // RemovePrincipalRequest identifies the principal to remove.
 type RemovePrincipalRequest struct {
@@ -4477,7 +4545,7 @@ type ExportResponse struct {
 	// The reserved permissions that are granted directly on this page, sorted. With grants_only, the
 	// rows omit those grants unless with_rules is set.
 	ReservedPermissions []string `protobuf:"bytes,7,rep,name=reserved_permissions,json=reservedPermissions,proto3" json:"reserved_permissions,omitempty"`
-	// True if any permission of the project has requirements.
+	// True if any permission of the project has requirements, or if any link has limits.
 	UsesRequirements *bool `protobuf:"varint,8,opt,name=uses_requirements,json=usesRequirements,proto3,oneof" json:"uses_requirements,omitempty"`
 	// The revision token at which all pages are read.
 	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
@@ -4877,7 +4945,14 @@ type Line struct {
 	// only principal.
 	DisplayName *string `protobuf:"bytes,9,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
 	// For a stop, its resource. The line can then have only principal or everyone, and permission.
-	StoppedOn     *string `protobuf:"bytes,10,opt,name=stopped_on,json=stoppedOn,proto3,oneof" json:"stopped_on,omitempty"`
+	StoppedOn *string `protobuf:"bytes,10,opt,name=stopped_on,json=stoppedOn,proto3,oneof" json:"stopped_on,omitempty"`
+	// In place of parent, the parent of a link that has limits or expires. The line can then have only
+	// resource, holders_of, up_to and until, and needs at least one of the last three.
+	LimitedParent *string `protobuf:"bytes,11,opt,name=limited_parent,json=limitedParent,proto3,oneof" json:"limited_parent,omitempty"`
+	// With limited_parent, the permission whose holders the link is for.
+	HoldersOf *string `protobuf:"bytes,12,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// With limited_parent, the role whose permissions the link passes on at most.
+	UpTo          *string `protobuf:"bytes,13,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4982,6 +5057,27 @@ func (x *Line) GetStoppedOn() string {
 	return ""
 }
 
+func (x *Line) GetLimitedParent() string {
+	if x != nil && x.LimitedParent != nil {
+		return *x.LimitedParent
+	}
+	return ""
+}
+
+func (x *Line) GetHoldersOf() string {
+	if x != nil && x.HoldersOf != nil {
+		return *x.HoldersOf
+	}
+	return ""
+}
+
+func (x *Line) GetUpTo() string {
+	if x != nil && x.UpTo != nil {
+		return *x.UpTo
+	}
+	return ""
+}
+
 // Definitions contains permissions, roles and groups, as the requests that create them. The
 // requests do not specify a project.
 type Definitions struct {
@@ -5003,7 +5099,8 @@ type Definitions struct {
 	ScopedRoles []*ScopedRoleDefinition `protobuf:"bytes,6,rep,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
 	// The scoped groups, sorted by scope and name. Their members are in the rows.
 	ScopedGroups []*ScopedGroupDefinition `protobuf:"bytes,7,rep,name=scoped_groups,json=scopedGroups,proto3" json:"scoped_groups,omitempty"`
-	// The links whose child is on or below the exported resource, sorted by child and parent.
+	// The permanent links without limits whose child is on or below the exported resource, sorted by
+	// child and parent.
 	Links []*v11.Link `protobuf:"bytes,8,rep,name=links,proto3" json:"links,omitempty"`
 	// The display names, sorted by resource.
 	DisplayNames []*NamedResource `protobuf:"bytes,9,rep,name=display_names,json=displayNames,proto3" json:"display_names,omitempty"`
@@ -5015,8 +5112,12 @@ type Definitions struct {
 	ResourceTypes *v12.SetResourceTypesRequest `protobuf:"bytes,11,opt,name=resource_types,json=resourceTypes,proto3,oneof" json:"resource_types,omitempty"`
 	// The display names of principals, sorted by principal, in an export of a whole project.
 	PrincipalNames []*v12.NamedPrincipal `protobuf:"bytes,12,rep,name=principal_names,json=principalNames,proto3" json:"principal_names,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The links that have limits or expire, likewise. They are separate from links so that a client that
+	// does not support limits cannot recreate them without. Apply them once their roles and permissions
+	// exist.
+	LimitedLinks  []*v11.Link `protobuf:"bytes,13,rep,name=limited_links,json=limitedLinks,proto3" json:"limited_links,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Definitions) Reset() {
@@ -5129,6 +5230,13 @@ func (x *Definitions) GetResourceTypes() *v12.SetResourceTypesRequest {
 func (x *Definitions) GetPrincipalNames() []*v12.NamedPrincipal {
 	if x != nil {
 		return x.PrincipalNames
+	}
+	return nil
+}
+
+func (x *Definitions) GetLimitedLinks() []*v11.Link {
+	if x != nil {
+		return x.LimitedLinks
 	}
 	return nil
 }
@@ -5388,7 +5496,14 @@ type Row struct {
 	// For a stop, the resource on which the principal, or everyone, is stopped: for the listed
 	// permissions, or for all if there are none. resource_uri is then empty.
 	// In an import, send stops before the grants that they limit.
-	StoppedOn     *string `protobuf:"bytes,10,opt,name=stopped_on,json=stoppedOn,proto3,oneof" json:"stopped_on,omitempty"`
+	StoppedOn *string `protobuf:"bytes,10,opt,name=stopped_on,json=stoppedOn,proto3,oneof" json:"stopped_on,omitempty"`
+	// For imports, in place of parent_uri, the parent of a link that has limits or expires. The row can
+	// then have only resource_uri, holders_of, up_to and until, and needs at least one of the last three.
+	LimitedParentUri *string `protobuf:"bytes,11,opt,name=limited_parent_uri,json=limitedParentUri,proto3,oneof" json:"limited_parent_uri,omitempty"`
+	// With limited_parent_uri, the permission whose holders the link is for.
+	HoldersOf *string `protobuf:"bytes,12,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// With limited_parent_uri, the role whose permissions the link passes on at most.
+	UpTo          *string `protobuf:"bytes,13,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5493,6 +5608,27 @@ func (x *Row) GetStoppedOn() string {
 	return ""
 }
 
+func (x *Row) GetLimitedParentUri() string {
+	if x != nil && x.LimitedParentUri != nil {
+		return *x.LimitedParentUri
+	}
+	return ""
+}
+
+func (x *Row) GetHoldersOf() string {
+	if x != nil && x.HoldersOf != nil {
+		return *x.HoldersOf
+	}
+	return ""
+}
+
+func (x *Row) GetUpTo() string {
+	if x != nil && x.UpTo != nil {
+		return *x.UpTo
+	}
+	return ""
+}
+
 // LinkResourceRequest identifies a resource and its new parent.
 type LinkResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5502,7 +5638,8 @@ type LinkResourceRequest struct {
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The parent to inherit from, without wildcards.
 	ParentUri string `protobuf:"bytes,3,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
-	// For a move, the parent to unlink. The call fails if it is not a parent of the resource.
+	// For a move, the parent to unlink. The call fails if it is not a parent of the resource, or if a
+	// link to it has limits or expires: move those with PutLink.
 	PreviousParentUri *string `protobuf:"bytes,4,opt,name=previous_parent_uri,json=previousParentUri,proto3,oneof" json:"previous_parent_uri,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -5657,7 +5794,7 @@ func (x *LinkResourceResponse) GetMappingWarning() string {
 	return ""
 }
 
-// UnlinkResourceRequest identifies the link to remove.
+// UnlinkResourceRequest identifies the links to remove.
 type UnlinkResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The project name. Optional with a project key.
@@ -5669,7 +5806,10 @@ type UnlinkResourceRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,5,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	OnBehalfOf string `protobuf:"bytes,5,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// Remove only the link without holders_of and up_to. Unlike DeleteLink, this works at any feature
+	// level.
+	KeepLimited   *bool `protobuf:"varint,6,opt,name=keep_limited,json=keepLimited,proto3,oneof" json:"keep_limited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5739,6 +5879,13 @@ func (x *UnlinkResourceRequest) GetOnBehalfOf() string {
 	return ""
 }
 
+func (x *UnlinkResourceRequest) GetKeepLimited() bool {
+	if x != nil && x.KeepLimited != nil {
+		return *x.KeepLimited
+	}
+	return false
+}
+
 // UnlinkResourceResponse reports what changed.
 type UnlinkResourceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5803,6 +5950,412 @@ func (x *UnlinkResourceResponse) GetMappingWarning() string {
 	return ""
 }
 
+// PutLinkRequest describes a link.
+type PutLinkRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resource, without wildcards.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The parent to inherit from, without wildcards.
+	ParentUri string `protobuf:"bytes,3,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// If set, the link works only for principals who have this permission, by name or ID, on
+	// resource_uri. They must have it by path, and without conditions. An empty value is rejected.
+	HoldersOf *string `protobuf:"bytes,4,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// If set, the link passes on only the unconditional permissions of this role, by name or ID. An
+	// empty value is rejected.
+	UpTo *string `protobuf:"bytes,5,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
+	// The link of the resource to replace, for a move or a change of the limits. The call fails if it
+	// does not exist. The new link keeps its expiry, unless the change has an until.
+	Previous *PreviousLink `protobuf:"bytes,6,opt,name=previous,proto3,oneof" json:"previous,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,8,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutLinkRequest) Reset() {
+	*x = PutLinkRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutLinkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutLinkRequest) ProtoMessage() {}
+
+func (x *PutLinkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutLinkRequest.ProtoReflect.Descriptor instead.
+func (*PutLinkRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *PutLinkRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *PutLinkRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *PutLinkRequest) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
+	}
+	return ""
+}
+
+func (x *PutLinkRequest) GetHoldersOf() string {
+	if x != nil && x.HoldersOf != nil {
+		return *x.HoldersOf
+	}
+	return ""
+}
+
+func (x *PutLinkRequest) GetUpTo() string {
+	if x != nil && x.UpTo != nil {
+		return *x.UpTo
+	}
+	return ""
+}
+
+func (x *PutLinkRequest) GetPrevious() *PreviousLink {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+func (x *PutLinkRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *PutLinkRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// PreviousLink identifies one of a resource's links.
+type PreviousLink struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The parent.
+	ParentUri string `protobuf:"bytes,1,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// The link's pass, by name or ID, if it has one.
+	HoldersOf *string `protobuf:"bytes,2,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// The link's role, by name or ID, if it has one.
+	UpTo          *string `protobuf:"bytes,3,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviousLink) Reset() {
+	*x = PreviousLink{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviousLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviousLink) ProtoMessage() {}
+
+func (x *PreviousLink) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviousLink.ProtoReflect.Descriptor instead.
+func (*PreviousLink) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *PreviousLink) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
+	}
+	return ""
+}
+
+func (x *PreviousLink) GetHoldersOf() string {
+	if x != nil && x.HoldersOf != nil {
+		return *x.HoldersOf
+	}
+	return ""
+}
+
+func (x *PreviousLink) GetUpTo() string {
+	if x != nil && x.UpTo != nil {
+		return *x.UpTo
+	}
+	return ""
+}
+
+// PutLinkResponse reports what changed.
+type PutLinkResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether a link was added or removed, or its expiry changed. Unset if the request is a retry of an
+	// earlier one.
+	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
+	// The revision token of this write.
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// Whether the resource is closed. If so, the link has no effect until it is reopened.
+	Closed bool `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
+	// When the link expires. Unset if it does not.
+	Until         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutLinkResponse) Reset() {
+	*x = PutLinkResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutLinkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutLinkResponse) ProtoMessage() {}
+
+func (x *PutLinkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutLinkResponse.ProtoReflect.Descriptor instead.
+func (*PutLinkResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *PutLinkResponse) GetChanged() bool {
+	if x != nil && x.Changed != nil {
+		return *x.Changed
+	}
+	return false
+}
+
+func (x *PutLinkResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *PutLinkResponse) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+func (x *PutLinkResponse) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+// DeleteLinkRequest identifies one link.
+type DeleteLinkRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resource.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The parent.
+	ParentUri string `protobuf:"bytes,3,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// The link's pass, by name or ID, if it has one.
+	HoldersOf *string `protobuf:"bytes,4,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// The link's role, by name or ID, if it has one.
+	UpTo *string `protobuf:"bytes,5,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,7,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteLinkRequest) Reset() {
+	*x = DeleteLinkRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteLinkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteLinkRequest) ProtoMessage() {}
+
+func (x *DeleteLinkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteLinkRequest.ProtoReflect.Descriptor instead.
+func (*DeleteLinkRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *DeleteLinkRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *DeleteLinkRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *DeleteLinkRequest) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
+	}
+	return ""
+}
+
+func (x *DeleteLinkRequest) GetHoldersOf() string {
+	if x != nil && x.HoldersOf != nil {
+		return *x.HoldersOf
+	}
+	return ""
+}
+
+func (x *DeleteLinkRequest) GetUpTo() string {
+	if x != nil && x.UpTo != nil {
+		return *x.UpTo
+	}
+	return ""
+}
+
+func (x *DeleteLinkRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *DeleteLinkRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// DeleteLinkResponse reports what changed.
+type DeleteLinkResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the link was removed, or its expiry changed. Unset if the request is a retry of an earlier
+	// one.
+	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteLinkResponse) Reset() {
+	*x = DeleteLinkResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteLinkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteLinkResponse) ProtoMessage() {}
+
+func (x *DeleteLinkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteLinkResponse.ProtoReflect.Descriptor instead.
+func (*DeleteLinkResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *DeleteLinkResponse) GetChanged() bool {
+	if x != nil && x.Changed != nil {
+		return *x.Changed
+	}
+	return false
+}
+
+func (x *DeleteLinkResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // SetDisplayNameRequest identifies a resource and its display name.
 type SetDisplayNameRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5824,7 +6377,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5836,7 +6389,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5849,7 +6402,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -5902,7 +6455,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5914,7 +6467,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5927,7 +6480,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -5968,7 +6521,7 @@ type GetCursorRequest struct {
 
 func (x *GetCursorRequest) Reset() {
 	*x = GetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5980,7 +6533,7 @@ func (x *GetCursorRequest) String() string {
 func (*GetCursorRequest) ProtoMessage() {}
 
 func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5993,7 +6546,7 @@ func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
 func (*GetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *GetCursorRequest) GetProjectName() string {
@@ -6037,7 +6590,7 @@ type GetCursorResponse struct {
 
 func (x *GetCursorResponse) Reset() {
 	*x = GetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6049,7 +6602,7 @@ func (x *GetCursorResponse) String() string {
 func (*GetCursorResponse) ProtoMessage() {}
 
 func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6062,7 +6615,7 @@ func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
 func (*GetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *GetCursorResponse) GetValue() string {
@@ -6096,7 +6649,7 @@ type SetCursorRequest struct {
 
 func (x *SetCursorRequest) Reset() {
 	*x = SetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6108,7 +6661,7 @@ func (x *SetCursorRequest) String() string {
 func (*SetCursorRequest) ProtoMessage() {}
 
 func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[50]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6121,7 +6674,7 @@ func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
 func (*SetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetCursorRequest) GetProjectName() string {
@@ -6163,7 +6716,7 @@ type SetCursorResponse struct {
 
 func (x *SetCursorResponse) Reset() {
 	*x = SetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6175,7 +6728,7 @@ func (x *SetCursorResponse) String() string {
 func (*SetCursorResponse) ProtoMessage() {}
 
 func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[51]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6188,7 +6741,7 @@ func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
 func (*SetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetCursorResponse) GetToken() string {
@@ -6213,7 +6766,7 @@ type ApplySequenceRequest struct {
 
 func (x *ApplySequenceRequest) Reset() {
 	*x = ApplySequenceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6225,7 +6778,7 @@ func (x *ApplySequenceRequest) String() string {
 func (*ApplySequenceRequest) ProtoMessage() {}
 
 func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[52]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6238,7 +6791,7 @@ func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
 func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ApplySequenceRequest) GetProjectName() string {
@@ -6268,7 +6821,7 @@ type ApplySequenceResponse struct {
 
 func (x *ApplySequenceResponse) Reset() {
 	*x = ApplySequenceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6280,7 +6833,7 @@ func (x *ApplySequenceResponse) String() string {
 func (*ApplySequenceResponse) ProtoMessage() {}
 
 func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[53]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6293,7 +6846,7 @@ func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
 func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
@@ -6330,7 +6883,7 @@ type SetPrincipalNameRequest struct {
 
 func (x *SetPrincipalNameRequest) Reset() {
 	*x = SetPrincipalNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6342,7 +6895,7 @@ func (x *SetPrincipalNameRequest) String() string {
 func (*SetPrincipalNameRequest) ProtoMessage() {}
 
 func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[54]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6355,7 +6908,7 @@ func (x *SetPrincipalNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameRequest.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SetPrincipalNameRequest) GetProjectName() string {
@@ -6408,7 +6961,7 @@ type SetPrincipalNameResponse struct {
 
 func (x *SetPrincipalNameResponse) Reset() {
 	*x = SetPrincipalNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6420,7 +6973,7 @@ func (x *SetPrincipalNameResponse) String() string {
 func (*SetPrincipalNameResponse) ProtoMessage() {}
 
 func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[55]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6433,7 +6986,7 @@ func (x *SetPrincipalNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPrincipalNameResponse.ProtoReflect.Descriptor instead.
 func (*SetPrincipalNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SetPrincipalNameResponse) GetChanged() bool {
@@ -6472,7 +7025,7 @@ type ListDeploymentsRequest struct {
 
 func (x *ListDeploymentsRequest) Reset() {
 	*x = ListDeploymentsRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6484,7 +7037,7 @@ func (x *ListDeploymentsRequest) String() string {
 func (*ListDeploymentsRequest) ProtoMessage() {}
 
 func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[56]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6497,7 +7050,7 @@ func (x *ListDeploymentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeploymentsRequest.ProtoReflect.Descriptor instead.
 func (*ListDeploymentsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListDeploymentsRequest) GetProjectName() string {
@@ -6534,7 +7087,7 @@ type ListDeploymentsResponse struct {
 
 func (x *ListDeploymentsResponse) Reset() {
 	*x = ListDeploymentsResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6546,7 +7099,7 @@ func (x *ListDeploymentsResponse) String() string {
 func (*ListDeploymentsResponse) ProtoMessage() {}
 
 func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[57]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6559,7 +7112,7 @@ func (x *ListDeploymentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeploymentsResponse.ProtoReflect.Descriptor instead.
 func (*ListDeploymentsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListDeploymentsResponse) GetDeployments() []*Deployment {
@@ -6607,7 +7160,7 @@ type Deployment struct {
 
 func (x *Deployment) Reset() {
 	*x = Deployment{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +7172,7 @@ func (x *Deployment) String() string {
 func (*Deployment) ProtoMessage() {}
 
 func (x *Deployment) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[58]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +7185,7 @@ func (x *Deployment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deployment.ProtoReflect.Descriptor instead.
 func (*Deployment) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Deployment) GetName() string {
@@ -6727,7 +7280,7 @@ type DeploymentVersion struct {
 
 func (x *DeploymentVersion) Reset() {
 	*x = DeploymentVersion{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6739,7 +7292,7 @@ func (x *DeploymentVersion) String() string {
 func (*DeploymentVersion) ProtoMessage() {}
 
 func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[59]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6752,7 +7305,7 @@ func (x *DeploymentVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeploymentVersion.ProtoReflect.Descriptor instead.
 func (*DeploymentVersion) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DeploymentVersion) GetPolicyDigest() string {
@@ -6781,8 +7334,9 @@ func (x *DeploymentVersion) GetUnfinished() bool {
 type Declaration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One of permission, role, group, type and mapping, of which each has only one deployment, or of
-	// grant, membership, link, requirement, reservation, resource (which is closed), resource_stop,
-	// display_name, principal_name, request_value, enforce_types and path (which its mapping uses).
+	// grant, membership, link, limited_link, requirement, reservation, resource (which is closed),
+	// resource_stop, display_name, principal_name, request_value, enforce_types and path (which its
+	// mapping uses).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of a definition, the role or permission of a grant, the group of a membership, or the
 	// parent of a link. For a requirement, a reservation or a stop, it is the permission.
@@ -6799,14 +7353,18 @@ type Declaration struct {
 	// The resource.
 	ResourceUri string `protobuf:"bytes,6,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// Whether a grant names a role.
-	IsRole        bool `protobuf:"varint,7,opt,name=is_role,json=isRole,proto3" json:"is_role,omitempty"`
+	IsRole bool `protobuf:"varint,7,opt,name=is_role,json=isRole,proto3" json:"is_role,omitempty"`
+	// The pass of a limited link, if it has one.
+	HoldersOf string `protobuf:"bytes,8,opt,name=holders_of,json=holdersOf,proto3" json:"holders_of,omitempty"`
+	// The role of a limited link, if it has one.
+	UpTo          string `protobuf:"bytes,9,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Declaration) Reset() {
 	*x = Declaration{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6818,7 +7376,7 @@ func (x *Declaration) String() string {
 func (*Declaration) ProtoMessage() {}
 
 func (x *Declaration) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[60]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6831,7 +7389,7 @@ func (x *Declaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
 func (*Declaration) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Declaration) GetKind() string {
@@ -6883,6 +7441,20 @@ func (x *Declaration) GetIsRole() bool {
 	return false
 }
 
+func (x *Declaration) GetHoldersOf() string {
+	if x != nil {
+		return x.HoldersOf
+	}
+	return ""
+}
+
+func (x *Declaration) GetUpTo() string {
+	if x != nil {
+		return x.UpTo
+	}
+	return ""
+}
+
 // ListDeclarationsRequest names a deployment.
 type ListDeclarationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6902,7 +7474,7 @@ type ListDeclarationsRequest struct {
 
 func (x *ListDeclarationsRequest) Reset() {
 	*x = ListDeclarationsRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6914,7 +7486,7 @@ func (x *ListDeclarationsRequest) String() string {
 func (*ListDeclarationsRequest) ProtoMessage() {}
 
 func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[61]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6927,7 +7499,7 @@ func (x *ListDeclarationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeclarationsRequest.ProtoReflect.Descriptor instead.
 func (*ListDeclarationsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListDeclarationsRequest) GetProjectName() string {
@@ -6980,7 +7552,7 @@ type ListDeclarationsResponse struct {
 
 func (x *ListDeclarationsResponse) Reset() {
 	*x = ListDeclarationsResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6992,7 +7564,7 @@ func (x *ListDeclarationsResponse) String() string {
 func (*ListDeclarationsResponse) ProtoMessage() {}
 
 func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[62]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7005,7 +7577,7 @@ func (x *ListDeclarationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeclarationsResponse.ProtoReflect.Descriptor instead.
 func (*ListDeclarationsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListDeclarationsResponse) GetDeclarations() []*Declaration {
@@ -7051,7 +7623,7 @@ type UpdateDeploymentRequest struct {
 
 func (x *UpdateDeploymentRequest) Reset() {
 	*x = UpdateDeploymentRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7063,7 +7635,7 @@ func (x *UpdateDeploymentRequest) String() string {
 func (*UpdateDeploymentRequest) ProtoMessage() {}
 
 func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[63]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7076,7 +7648,7 @@ func (x *UpdateDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*UpdateDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{63}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *UpdateDeploymentRequest) GetProjectName() string {
@@ -7132,7 +7704,7 @@ type UpdateDeploymentResponse struct {
 
 func (x *UpdateDeploymentResponse) Reset() {
 	*x = UpdateDeploymentResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[64]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7716,7 @@ func (x *UpdateDeploymentResponse) String() string {
 func (*UpdateDeploymentResponse) ProtoMessage() {}
 
 func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[64]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7729,7 @@ func (x *UpdateDeploymentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateDeploymentResponse.ProtoReflect.Descriptor instead.
 func (*UpdateDeploymentResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{64}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *UpdateDeploymentResponse) GetToken() string {
@@ -7221,7 +7793,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
 	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x14\n" +
-	"\x05roles\x18\x05 \x03(\tR\x05roles\"\x80\x19\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xfb\x19\n" +
 	"\x06Change\x12V\n" +
 	"\x11create_permission\x18\x01 \x01(\v2'.permissions.v1.CreatePermissionRequestH\x00R\x10createPermission\x12V\n" +
 	"\x11update_permission\x18\x02 \x01(\v2'.permissions.v1.UpdatePermissionRequestH\x00R\x10updatePermission\x12V\n" +
@@ -7270,7 +7842,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11create_backup_key\x18' \x01(\v2'.organisation.v1.CreateBackupKeyRequestH\x00R\x0fcreateBackupKey\x12R\n" +
 	"\x11update_deployment\x18( \x01(\v2#.changes.v1.UpdateDeploymentRequestH\x00R\x10updateDeployment\x12?\n" +
 	"\vsign_review\x18) \x01(\v2\x1c.access.v1.SignReviewRequestH\x00R\n" +
-	"signReview\x12\x19\n" +
+	"signReview\x127\n" +
+	"\bput_link\x18* \x01(\v2\x1a.changes.v1.PutLinkRequestH\x00R\aputLink\x12@\n" +
+	"\vdelete_link\x18+ \x01(\v2\x1d.changes.v1.DeleteLinkRequestH\x00R\n" +
+	"deleteLink\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
 	"\x06_until\"\xe3\x02\n" +
@@ -7378,7 +7953,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\r_gained_untilB\x14\n" +
 	"\x12_unmet_requirementB\f\n" +
 	"\n" +
-	"_path_only\"\xcf\x18\n" +
+	"_path_only\"\xcc\x19\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -7426,7 +8001,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x11create_backup_key\x18' \x01(\v2(.organisation.v1.CreateBackupKeyResponseH\x00R\x0fcreateBackupKey\x12S\n" +
 	"\x11update_deployment\x18( \x01(\v2$.changes.v1.UpdateDeploymentResponseH\x00R\x10updateDeployment\x12@\n" +
 	"\vsign_review\x18) \x01(\v2\x1d.access.v1.SignReviewResponseH\x00R\n" +
-	"signReviewB\b\n" +
+	"signReview\x128\n" +
+	"\bput_link\x18* \x01(\v2\x1b.changes.v1.PutLinkResponseH\x00R\aputLink\x12A\n" +
+	"\vdelete_link\x18+ \x01(\v2\x1e.changes.v1.DeleteLinkResponseH\x00R\n" +
+	"deleteLinkB\b\n" +
 	"\x06result\"\xb6\x01\n" +
 	"\x16RemovePrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -7641,7 +8219,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_changedB\x12\n" +
-	"\x10_mapping_warning\"\xd0\x02\n" +
+	"\x10_mapping_warning\"\xe6\x03\n" +
 	"\x04Line\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1e\n" +
@@ -7656,10 +8234,17 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fdisplay_name\x18\t \x01(\tH\x01R\vdisplayName\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"stopped_on\x18\n" +
-	" \x01(\tH\x02R\tstoppedOn\x88\x01\x01B\t\n" +
+	" \x01(\tH\x02R\tstoppedOn\x88\x01\x01\x12*\n" +
+	"\x0elimited_parent\x18\v \x01(\tH\x03R\rlimitedParent\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"holders_of\x18\f \x01(\tH\x04R\tholdersOf\x88\x01\x01\x12\x18\n" +
+	"\x05up_to\x18\r \x01(\tH\x05R\x04upTo\x88\x01\x01B\t\n" +
 	"\a_parentB\x0f\n" +
 	"\r_display_nameB\r\n" +
-	"\v_stopped_on\"\xb1\x06\n" +
+	"\v_stopped_onB\x11\n" +
+	"\x0f_limited_parentB\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_to\"\xec\x06\n" +
 	"\vDefinitions\x12I\n" +
 	"\vpermissions\x18\x01 \x03(\v2'.permissions.v1.CreatePermissionRequestR\vpermissions\x127\n" +
 	"\x05roles\x18\x02 \x03(\v2!.permissions.v1.CreateRoleRequestR\x05roles\x125\n" +
@@ -7673,7 +8258,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10permission_rules\x18\n" +
 	" \x03(\v2'.access.v1.UpdatePermissionRulesRequestR\x0fpermissionRules\x12N\n" +
 	"\x0eresource_types\x18\v \x01(\v2\".access.v1.SetResourceTypesRequestH\x00R\rresourceTypes\x88\x01\x01\x12B\n" +
-	"\x0fprincipal_names\x18\f \x03(\v2\x19.access.v1.NamedPrincipalR\x0eprincipalNamesB\x11\n" +
+	"\x0fprincipal_names\x18\f \x03(\v2\x19.access.v1.NamedPrincipalR\x0eprincipalNames\x129\n" +
+	"\rlimited_links\x18\r \x03(\v2\x14.permissions.v1.LinkR\flimitedLinksB\x11\n" +
 	"\x0f_resource_types\"U\n" +
 	"\rNamedResource\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12!\n" +
@@ -7691,7 +8277,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x04role\x18\x01 \x01(\v2!.permissions.v1.CreateRoleRequestR\x04role\x12\x1e\n" +
 	"\n" +
 	"conditions\x18\x02 \x03(\tR\n" +
-	"conditions\"\x95\x03\n" +
+	"conditions\"\xb6\x04\n" +
 	"\x03Row\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12 \n" +
@@ -7705,11 +8291,18 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fdisplay_name\x18\t \x01(\tH\x02R\vdisplayName\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"stopped_on\x18\n" +
-	" \x01(\tH\x03R\tstoppedOn\x88\x01\x01B\b\n" +
+	" \x01(\tH\x03R\tstoppedOn\x88\x01\x01\x121\n" +
+	"\x12limited_parent_uri\x18\v \x01(\tH\x04R\x10limitedParentUri\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"holders_of\x18\f \x01(\tH\x05R\tholdersOf\x88\x01\x01\x12\x18\n" +
+	"\x05up_to\x18\r \x01(\tH\x06R\x04upTo\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
 	"\v_parent_uriB\x0f\n" +
 	"\r_display_nameB\r\n" +
-	"\v_stopped_on\"\x81\x02\n" +
+	"\v_stopped_onB\x15\n" +
+	"\x13_limited_parent_uriB\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_to\"\x81\x02\n" +
 	"\x13LinkResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
@@ -7727,7 +8320,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_changedB\x12\n" +
-	"\x10_mapping_warning\"\xb6\x01\n" +
+	"\x10_mapping_warning\"\xef\x01\n" +
 	"\x15UnlinkResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
@@ -7735,14 +8328,65 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"parent_uri\x18\x03 \x01(\tR\tparentUri\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
-	"onBehalfOf\"\x9c\x01\n" +
+	"onBehalfOf\x12&\n" +
+	"\fkeep_limited\x18\x06 \x01(\bH\x00R\vkeepLimited\x88\x01\x01B\x0f\n" +
+	"\r_keep_limited\"\x9c\x01\n" +
 	"\x16UnlinkResourceResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12-\n" +
 	"\x0fmapping_warning\x18\xbe\x01 \x01(\tH\x01R\x0emappingWarning\x88\x01\x01B\n" +
 	"\n" +
 	"\b_changedB\x12\n" +
-	"\x10_mapping_warning\"\xba\x01\n" +
+	"\x10_mapping_warning\"\xce\x02\n" +
+	"\x0ePutLinkRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\x03 \x01(\tR\tparentUri\x12\"\n" +
+	"\n" +
+	"holders_of\x18\x04 \x01(\tH\x00R\tholdersOf\x88\x01\x01\x12\x18\n" +
+	"\x05up_to\x18\x05 \x01(\tH\x01R\x04upTo\x88\x01\x01\x129\n" +
+	"\bprevious\x18\x06 \x01(\v2\x18.changes.v1.PreviousLinkH\x02R\bprevious\x88\x01\x01\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\b \x01(\tR\n" +
+	"onBehalfOfB\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_toB\v\n" +
+	"\t_previous\"\x84\x01\n" +
+	"\fPreviousLink\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\x01 \x01(\tR\tparentUri\x12\"\n" +
+	"\n" +
+	"holders_of\x18\x02 \x01(\tH\x00R\tholdersOf\x88\x01\x01\x12\x18\n" +
+	"\x05up_to\x18\x03 \x01(\tH\x01R\x04upTo\x88\x01\x01B\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_to\"\xab\x01\n" +
+	"\x0fPutLinkResponse\x12\x1d\n" +
+	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12\x16\n" +
+	"\x06closed\x18\x03 \x01(\bR\x06closed\x125\n" +
+	"\x05until\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01B\n" +
+	"\n" +
+	"\b_changedB\b\n" +
+	"\x06_until\"\x89\x02\n" +
+	"\x11DeleteLinkRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\x03 \x01(\tR\tparentUri\x12\"\n" +
+	"\n" +
+	"holders_of\x18\x04 \x01(\tH\x00R\tholdersOf\x88\x01\x01\x12\x18\n" +
+	"\x05up_to\x18\x05 \x01(\tH\x01R\x04upTo\x88\x01\x01\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\a \x01(\tR\n" +
+	"onBehalfOfB\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_to\"U\n" +
+	"\x12DeleteLinkResponse\x12\x1d\n" +
+	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\n" +
+	"\b_changed\"\xba\x01\n" +
 	"\x15SetDisplayNameRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12!\n" +
@@ -7820,7 +8464,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0emapping_digest\x18\x02 \x01(\tR\rmappingDigest\x12\x1e\n" +
 	"\n" +
 	"unfinished\x18\x03 \x01(\bR\n" +
-	"unfinished\"\xc4\x01\n" +
+	"unfinished\"\xf8\x01\n" +
 	"\vDeclaration\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -7828,7 +8472,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x04 \x01(\tR\vprincipalId\x12\x1a\n" +
 	"\beveryone\x18\x05 \x01(\bR\beveryone\x12!\n" +
 	"\fresource_uri\x18\x06 \x01(\tR\vresourceUri\x12\x17\n" +
-	"\ais_role\x18\a \x01(\bR\x06isRole\"\xf4\x01\n" +
+	"\ais_role\x18\a \x01(\bR\x06isRole\x12\x1d\n" +
+	"\n" +
+	"holders_of\x18\b \x01(\tR\tholdersOf\x12\x13\n" +
+	"\x05up_to\x18\t \x01(\tR\x04upTo\"\xf4\x01\n" +
 	"\x17ListDeclarationsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
 	"\n" +
@@ -7853,7 +8500,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\v2\x1d.changes.v1.DeploymentVersionR\aversion\x12\x16\n" +
 	"\x06delete\x18\x06 \x01(\bR\x06delete\"0\n" +
 	"\x18UpdateDeploymentResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token2\xed\r\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token2\xfe\x0e\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
 	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12~\n" +
@@ -7867,7 +8514,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06Export\x12\x19.changes.v1.ExportRequest\x1a\x1a.changes.v1.ExportResponse\x12A\n" +
 	"\x06Import\x12\x19.changes.v1.ImportRequest\x1a\x1a.changes.v1.ImportResponse(\x01\x12Q\n" +
 	"\fLinkResource\x12\x1f.changes.v1.LinkResourceRequest\x1a .changes.v1.LinkResourceResponse\x12W\n" +
-	"\x0eUnlinkResource\x12!.changes.v1.UnlinkResourceRequest\x1a\".changes.v1.UnlinkResourceResponse\x12W\n" +
+	"\x0eUnlinkResource\x12!.changes.v1.UnlinkResourceRequest\x1a\".changes.v1.UnlinkResourceResponse\x12B\n" +
+	"\aPutLink\x12\x1a.changes.v1.PutLinkRequest\x1a\x1b.changes.v1.PutLinkResponse\x12K\n" +
+	"\n" +
+	"DeleteLink\x12\x1d.changes.v1.DeleteLinkRequest\x1a\x1e.changes.v1.DeleteLinkResponse\x12W\n" +
 	"\x0eSetDisplayName\x12!.changes.v1.SetDisplayNameRequest\x1a\".changes.v1.SetDisplayNameResponse\x12]\n" +
 	"\x10SetPrincipalName\x12#.changes.v1.SetPrincipalNameRequest\x1a$.changes.v1.SetPrincipalNameResponse\x12H\n" +
 	"\tGetCursor\x12\x1c.changes.v1.GetCursorRequest\x1a\x1d.changes.v1.GetCursorResponse\x12H\n" +
@@ -7889,7 +8539,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*RevokeAll)(nil),                                           // 1: changes.v1.RevokeAll
@@ -7937,108 +8587,113 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*LinkResourceResponse)(nil),                                // 43: changes.v1.LinkResourceResponse
 	(*UnlinkResourceRequest)(nil),                               // 44: changes.v1.UnlinkResourceRequest
 	(*UnlinkResourceResponse)(nil),                              // 45: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 46: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 47: changes.v1.SetDisplayNameResponse
-	(*GetCursorRequest)(nil),                                    // 48: changes.v1.GetCursorRequest
-	(*GetCursorResponse)(nil),                                   // 49: changes.v1.GetCursorResponse
-	(*SetCursorRequest)(nil),                                    // 50: changes.v1.SetCursorRequest
-	(*SetCursorResponse)(nil),                                   // 51: changes.v1.SetCursorResponse
-	(*ApplySequenceRequest)(nil),                                // 52: changes.v1.ApplySequenceRequest
-	(*ApplySequenceResponse)(nil),                               // 53: changes.v1.ApplySequenceResponse
-	(*SetPrincipalNameRequest)(nil),                             // 54: changes.v1.SetPrincipalNameRequest
-	(*SetPrincipalNameResponse)(nil),                            // 55: changes.v1.SetPrincipalNameResponse
-	(*ListDeploymentsRequest)(nil),                              // 56: changes.v1.ListDeploymentsRequest
-	(*ListDeploymentsResponse)(nil),                             // 57: changes.v1.ListDeploymentsResponse
-	(*Deployment)(nil),                                          // 58: changes.v1.Deployment
-	(*DeploymentVersion)(nil),                                   // 59: changes.v1.DeploymentVersion
-	(*Declaration)(nil),                                         // 60: changes.v1.Declaration
-	(*ListDeclarationsRequest)(nil),                             // 61: changes.v1.ListDeclarationsRequest
-	(*ListDeclarationsResponse)(nil),                            // 62: changes.v1.ListDeclarationsResponse
-	(*UpdateDeploymentRequest)(nil),                             // 63: changes.v1.UpdateDeploymentRequest
-	(*UpdateDeploymentResponse)(nil),                            // 64: changes.v1.UpdateDeploymentResponse
-	(*v1.PaginationRequest)(nil),                                // 65: pagination.v1.PaginationRequest
-	(*v11.Link)(nil),                                            // 66: permissions.v1.Link
-	(*v11.CreatePermissionRequest)(nil),                         // 67: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 68: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 69: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 70: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 71: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 72: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 73: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 74: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 75: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 76: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 77: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 78: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 79: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 80: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 81: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 82: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 83: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 84: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 85: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 86: access.v1.CreateScopedGroupRequest
-	(*v12.UpdatePermissionRulesRequest)(nil),                    // 87: access.v1.UpdatePermissionRulesRequest
-	(*v12.StopOnResourceRequest)(nil),                           // 88: access.v1.StopOnResourceRequest
-	(*v12.StartOnResourceRequest)(nil),                          // 89: access.v1.StartOnResourceRequest
-	(*v12.SetResourceTypesRequest)(nil),                         // 90: access.v1.SetResourceTypesRequest
-	(*v13.CreateBackupKeyRequest)(nil),                          // 91: organisation.v1.CreateBackupKeyRequest
-	(*v12.SignReviewRequest)(nil),                               // 92: access.v1.SignReviewRequest
-	(*v1.PaginationResponse)(nil),                               // 93: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 94: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 95: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 96: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 97: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 98: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 99: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 100: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 101: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 102: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 103: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 104: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 105: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 106: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 107: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 108: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 109: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 110: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 111: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 112: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 113: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 114: access.v1.CreateScopedGroupResponse
-	(*v12.UpdatePermissionRulesResponse)(nil),                   // 115: access.v1.UpdatePermissionRulesResponse
-	(*v12.StopOnResourceResponse)(nil),                          // 116: access.v1.StopOnResourceResponse
-	(*v12.StartOnResourceResponse)(nil),                         // 117: access.v1.StartOnResourceResponse
-	(*v12.SetResourceTypesResponse)(nil),                        // 118: access.v1.SetResourceTypesResponse
-	(*v13.CreateBackupKeyResponse)(nil),                         // 119: organisation.v1.CreateBackupKeyResponse
-	(*v12.SignReviewResponse)(nil),                              // 120: access.v1.SignReviewResponse
-	(*v14.Event)(nil),                                           // 121: history.v1.Event
-	(v13.Consistency)(0),                                        // 122: organisation.v1.Consistency
-	(*v12.ResourceStop)(nil),                                    // 123: access.v1.ResourceStop
-	(*v12.NamedPrincipal)(nil),                                  // 124: access.v1.NamedPrincipal
+	(*PutLinkRequest)(nil),                                      // 46: changes.v1.PutLinkRequest
+	(*PreviousLink)(nil),                                        // 47: changes.v1.PreviousLink
+	(*PutLinkResponse)(nil),                                     // 48: changes.v1.PutLinkResponse
+	(*DeleteLinkRequest)(nil),                                   // 49: changes.v1.DeleteLinkRequest
+	(*DeleteLinkResponse)(nil),                                  // 50: changes.v1.DeleteLinkResponse
+	(*SetDisplayNameRequest)(nil),                               // 51: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 52: changes.v1.SetDisplayNameResponse
+	(*GetCursorRequest)(nil),                                    // 53: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 54: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 55: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 56: changes.v1.SetCursorResponse
+	(*ApplySequenceRequest)(nil),                                // 57: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 58: changes.v1.ApplySequenceResponse
+	(*SetPrincipalNameRequest)(nil),                             // 59: changes.v1.SetPrincipalNameRequest
+	(*SetPrincipalNameResponse)(nil),                            // 60: changes.v1.SetPrincipalNameResponse
+	(*ListDeploymentsRequest)(nil),                              // 61: changes.v1.ListDeploymentsRequest
+	(*ListDeploymentsResponse)(nil),                             // 62: changes.v1.ListDeploymentsResponse
+	(*Deployment)(nil),                                          // 63: changes.v1.Deployment
+	(*DeploymentVersion)(nil),                                   // 64: changes.v1.DeploymentVersion
+	(*Declaration)(nil),                                         // 65: changes.v1.Declaration
+	(*ListDeclarationsRequest)(nil),                             // 66: changes.v1.ListDeclarationsRequest
+	(*ListDeclarationsResponse)(nil),                            // 67: changes.v1.ListDeclarationsResponse
+	(*UpdateDeploymentRequest)(nil),                             // 68: changes.v1.UpdateDeploymentRequest
+	(*UpdateDeploymentResponse)(nil),                            // 69: changes.v1.UpdateDeploymentResponse
+	(*v1.PaginationRequest)(nil),                                // 70: pagination.v1.PaginationRequest
+	(*v11.Link)(nil),                                            // 71: permissions.v1.Link
+	(*v11.CreatePermissionRequest)(nil),                         // 72: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 73: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 74: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 75: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 76: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 77: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 78: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 79: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 80: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 81: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 82: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 83: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 84: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 85: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 86: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 87: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 88: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 89: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 90: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 91: access.v1.CreateScopedGroupRequest
+	(*v12.UpdatePermissionRulesRequest)(nil),                    // 92: access.v1.UpdatePermissionRulesRequest
+	(*v12.StopOnResourceRequest)(nil),                           // 93: access.v1.StopOnResourceRequest
+	(*v12.StartOnResourceRequest)(nil),                          // 94: access.v1.StartOnResourceRequest
+	(*v12.SetResourceTypesRequest)(nil),                         // 95: access.v1.SetResourceTypesRequest
+	(*v13.CreateBackupKeyRequest)(nil),                          // 96: organisation.v1.CreateBackupKeyRequest
+	(*v12.SignReviewRequest)(nil),                               // 97: access.v1.SignReviewRequest
+	(*v1.PaginationResponse)(nil),                               // 98: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 99: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 100: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 101: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 102: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 103: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 104: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 105: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 106: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 107: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 108: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 109: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 110: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 111: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 112: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 113: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 114: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 115: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 116: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 117: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 118: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 119: access.v1.CreateScopedGroupResponse
+	(*v12.UpdatePermissionRulesResponse)(nil),                   // 120: access.v1.UpdatePermissionRulesResponse
+	(*v12.StopOnResourceResponse)(nil),                          // 121: access.v1.StopOnResourceResponse
+	(*v12.StartOnResourceResponse)(nil),                         // 122: access.v1.StartOnResourceResponse
+	(*v12.SetResourceTypesResponse)(nil),                        // 123: access.v1.SetResourceTypesResponse
+	(*v13.CreateBackupKeyResponse)(nil),                         // 124: organisation.v1.CreateBackupKeyResponse
+	(*v12.SignReviewResponse)(nil),                              // 125: access.v1.SignReviewResponse
+	(*v14.Event)(nil),                                           // 126: history.v1.Event
+	(v13.Consistency)(0),                                        // 127: organisation.v1.Consistency
+	(*v12.ResourceStop)(nil),                                    // 128: access.v1.ResourceStop
+	(*v12.NamedPrincipal)(nil),                                  // 129: access.v1.NamedPrincipal
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	5,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	65,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	70,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	1,   // 2: changes.v1.ApplyRequest.revoke_all:type_name -> changes.v1.RevokeAll
 	4,   // 3: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	4,   // 4: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
 	3,   // 5: changes.v1.Condition.access_unchanged:type_name -> changes.v1.AccessCondition
-	66,  // 6: changes.v1.AccessCondition.parents:type_name -> permissions.v1.Link
-	67,  // 7: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	68,  // 8: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	69,  // 9: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	70,  // 10: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	71,  // 11: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	72,  // 12: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	73,  // 13: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	74,  // 14: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	75,  // 15: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	76,  // 16: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	77,  // 17: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	78,  // 18: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	79,  // 19: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	80,  // 20: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	71,  // 6: changes.v1.AccessCondition.parents:type_name -> permissions.v1.Link
+	72,  // 7: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	73,  // 8: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	74,  // 9: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	75,  // 10: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	76,  // 11: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	77,  // 12: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	78,  // 13: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	79,  // 14: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	80,  // 15: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	81,  // 16: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	82,  // 17: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	83,  // 18: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	84,  // 19: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	85,  // 20: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	13,  // 21: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	17,  // 22: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	19,  // 23: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -8046,168 +8701,179 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	2,   // 25: changes.v1.Change.require:type_name -> changes.v1.Condition
 	21,  // 26: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	23,  // 27: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	81,  // 28: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	82,  // 29: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	83,  // 30: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	84,  // 31: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	85,  // 32: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	86,  // 33: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	86,  // 28: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	87,  // 29: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	88,  // 30: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	89,  // 31: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	90,  // 32: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	91,  // 33: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
 	15,  // 34: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
 	42,  // 35: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
 	44,  // 36: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	46,  // 37: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	50,  // 38: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	87,  // 39: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	88,  // 40: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
-	89,  // 41: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
-	90,  // 42: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
-	54,  // 43: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
-	91,  // 44: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
-	63,  // 45: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
-	92,  // 46: changes.v1.Change.sign_review:type_name -> access.v1.SignReviewRequest
-	12,  // 47: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	8,   // 48: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	7,   // 49: changes.v1.ApplyResponse.rejections:type_name -> changes.v1.Rejection
-	11,  // 50: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	93,  // 51: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	11,  // 52: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	11,  // 53: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	10,  // 54: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
-	11,  // 55: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
-	9,   // 56: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
-	94,  // 57: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	94,  // 58: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	94,  // 59: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	95,  // 60: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	96,  // 61: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	97,  // 62: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	98,  // 63: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	99,  // 64: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	100, // 65: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	101, // 66: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	102, // 67: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	103, // 68: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	104, // 69: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	105, // 70: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	106, // 71: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	107, // 72: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	108, // 73: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	14,  // 74: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	18,  // 75: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	20,  // 76: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	29,  // 77: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	22,  // 78: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	24,  // 79: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	109, // 80: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	110, // 81: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	111, // 82: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	112, // 83: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	113, // 84: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	114, // 85: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	16,  // 86: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	43,  // 87: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	45,  // 88: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	47,  // 89: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	51,  // 90: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	115, // 91: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
-	116, // 92: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
-	117, // 93: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
-	118, // 94: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
-	55,  // 95: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
-	119, // 96: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
-	64,  // 97: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
-	120, // 98: changes.v1.Result.sign_review:type_name -> access.v1.SignReviewResponse
-	94,  // 99: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	65,  // 100: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	121, // 101: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	27,  // 102: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	8,   // 103: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	121, // 104: changes.v1.UndoResponse.result:type_name -> history.v1.Event
-	65,  // 105: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 106: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	41,  // 107: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	93,  // 108: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	36,  // 109: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	32,  // 110: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	123, // 111: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
-	87,  // 112: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	41,  // 113: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	67,  // 114: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	70,  // 115: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	75,  // 116: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	40,  // 117: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	38,  // 118: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	39,  // 119: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	66,  // 120: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	37,  // 121: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	87,  // 122: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
-	90,  // 123: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
-	124, // 124: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
-	70,  // 125: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	75,  // 126: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	70,  // 127: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	94,  // 128: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	122, // 129: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 130: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	6,   // 131: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	122, // 132: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
-	58,  // 133: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
-	59,  // 134: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
-	94,  // 135: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
-	65,  // 136: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	122, // 137: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
-	60,  // 138: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
-	93,  // 139: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	60,  // 140: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
-	60,  // 141: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
-	59,  // 142: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
-	0,   // 143: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	13,  // 144: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	15,  // 145: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	17,  // 146: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	19,  // 147: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	21,  // 148: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	23,  // 149: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	25,  // 150: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	28,  // 151: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	30,  // 152: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	33,  // 153: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	42,  // 154: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	44,  // 155: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	46,  // 156: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	54,  // 157: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
-	48,  // 158: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	50,  // 159: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	56,  // 160: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
-	61,  // 161: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
-	63,  // 162: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
-	52,  // 163: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	6,   // 164: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	14,  // 165: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	16,  // 166: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	18,  // 167: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	20,  // 168: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	22,  // 169: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	24,  // 170: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	26,  // 171: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	29,  // 172: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	31,  // 173: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	34,  // 174: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	43,  // 175: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	45,  // 176: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	47,  // 177: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	55,  // 178: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
-	49,  // 179: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	51,  // 180: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	57,  // 181: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
-	62,  // 182: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
-	64,  // 183: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
-	53,  // 184: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	164, // [164:185] is the sub-list for method output_type
-	143, // [143:164] is the sub-list for method input_type
-	143, // [143:143] is the sub-list for extension type_name
-	143, // [143:143] is the sub-list for extension extendee
-	0,   // [0:143] is the sub-list for field type_name
+	51,  // 37: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	55,  // 38: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	92,  // 39: changes.v1.Change.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	93,  // 40: changes.v1.Change.stop_on_resource:type_name -> access.v1.StopOnResourceRequest
+	94,  // 41: changes.v1.Change.start_on_resource:type_name -> access.v1.StartOnResourceRequest
+	95,  // 42: changes.v1.Change.set_resource_types:type_name -> access.v1.SetResourceTypesRequest
+	59,  // 43: changes.v1.Change.set_principal_name:type_name -> changes.v1.SetPrincipalNameRequest
+	96,  // 44: changes.v1.Change.create_backup_key:type_name -> organisation.v1.CreateBackupKeyRequest
+	68,  // 45: changes.v1.Change.update_deployment:type_name -> changes.v1.UpdateDeploymentRequest
+	97,  // 46: changes.v1.Change.sign_review:type_name -> access.v1.SignReviewRequest
+	46,  // 47: changes.v1.Change.put_link:type_name -> changes.v1.PutLinkRequest
+	49,  // 48: changes.v1.Change.delete_link:type_name -> changes.v1.DeleteLinkRequest
+	12,  // 49: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	8,   // 50: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	7,   // 51: changes.v1.ApplyResponse.rejections:type_name -> changes.v1.Rejection
+	11,  // 52: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	98,  // 53: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	11,  // 54: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	11,  // 55: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	10,  // 56: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	11,  // 57: changes.v1.Effect.unmet_differences:type_name -> changes.v1.Difference
+	9,   // 58: changes.v1.Effect.role_differences:type_name -> changes.v1.RoleDifference
+	99,  // 59: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	99,  // 60: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	99,  // 61: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	100, // 62: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	101, // 63: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	102, // 64: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	103, // 65: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	104, // 66: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	105, // 67: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	106, // 68: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	107, // 69: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	108, // 70: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	109, // 71: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	110, // 72: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	111, // 73: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	112, // 74: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	113, // 75: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	14,  // 76: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	18,  // 77: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	20,  // 78: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	29,  // 79: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	22,  // 80: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	24,  // 81: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	114, // 82: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	115, // 83: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	116, // 84: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	117, // 85: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	118, // 86: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	119, // 87: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	16,  // 88: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	43,  // 89: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	45,  // 90: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	52,  // 91: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	56,  // 92: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	120, // 93: changes.v1.Result.update_permission_rules:type_name -> access.v1.UpdatePermissionRulesResponse
+	121, // 94: changes.v1.Result.stop_on_resource:type_name -> access.v1.StopOnResourceResponse
+	122, // 95: changes.v1.Result.start_on_resource:type_name -> access.v1.StartOnResourceResponse
+	123, // 96: changes.v1.Result.set_resource_types:type_name -> access.v1.SetResourceTypesResponse
+	60,  // 97: changes.v1.Result.set_principal_name:type_name -> changes.v1.SetPrincipalNameResponse
+	124, // 98: changes.v1.Result.create_backup_key:type_name -> organisation.v1.CreateBackupKeyResponse
+	69,  // 99: changes.v1.Result.update_deployment:type_name -> changes.v1.UpdateDeploymentResponse
+	125, // 100: changes.v1.Result.sign_review:type_name -> access.v1.SignReviewResponse
+	48,  // 101: changes.v1.Result.put_link:type_name -> changes.v1.PutLinkResponse
+	50,  // 102: changes.v1.Result.delete_link:type_name -> changes.v1.DeleteLinkResponse
+	99,  // 103: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	70,  // 104: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	126, // 105: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	27,  // 106: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	8,   // 107: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	126, // 108: changes.v1.UndoResponse.result:type_name -> history.v1.Event
+	70,  // 109: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	127, // 110: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	41,  // 111: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	98,  // 112: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	36,  // 113: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	32,  // 114: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	128, // 115: changes.v1.Restrictions.stops_above:type_name -> access.v1.ResourceStop
+	92,  // 116: changes.v1.Restrictions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	41,  // 117: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	72,  // 118: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	75,  // 119: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	80,  // 120: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	40,  // 121: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	38,  // 122: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	39,  // 123: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	71,  // 124: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	37,  // 125: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	92,  // 126: changes.v1.Definitions.permission_rules:type_name -> access.v1.UpdatePermissionRulesRequest
+	95,  // 127: changes.v1.Definitions.resource_types:type_name -> access.v1.SetResourceTypesRequest
+	129, // 128: changes.v1.Definitions.principal_names:type_name -> access.v1.NamedPrincipal
+	71,  // 129: changes.v1.Definitions.limited_links:type_name -> permissions.v1.Link
+	75,  // 130: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	80,  // 131: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	75,  // 132: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	99,  // 133: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	47,  // 134: changes.v1.PutLinkRequest.previous:type_name -> changes.v1.PreviousLink
+	99,  // 135: changes.v1.PutLinkResponse.until:type_name -> google.protobuf.Timestamp
+	127, // 136: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 137: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	6,   // 138: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	127, // 139: changes.v1.ListDeploymentsRequest.consistency:type_name -> organisation.v1.Consistency
+	63,  // 140: changes.v1.ListDeploymentsResponse.deployments:type_name -> changes.v1.Deployment
+	64,  // 141: changes.v1.Deployment.version:type_name -> changes.v1.DeploymentVersion
+	99,  // 142: changes.v1.Deployment.deployed_at:type_name -> google.protobuf.Timestamp
+	70,  // 143: changes.v1.ListDeclarationsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	127, // 144: changes.v1.ListDeclarationsRequest.consistency:type_name -> organisation.v1.Consistency
+	65,  // 145: changes.v1.ListDeclarationsResponse.declarations:type_name -> changes.v1.Declaration
+	98,  // 146: changes.v1.ListDeclarationsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	65,  // 147: changes.v1.UpdateDeploymentRequest.dropped:type_name -> changes.v1.Declaration
+	65,  // 148: changes.v1.UpdateDeploymentRequest.added:type_name -> changes.v1.Declaration
+	64,  // 149: changes.v1.UpdateDeploymentRequest.version:type_name -> changes.v1.DeploymentVersion
+	0,   // 150: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	13,  // 151: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	15,  // 152: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	17,  // 153: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	19,  // 154: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	21,  // 155: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	23,  // 156: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	25,  // 157: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	28,  // 158: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	30,  // 159: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	33,  // 160: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	42,  // 161: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	44,  // 162: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	46,  // 163: changes.v1.ChangesService.PutLink:input_type -> changes.v1.PutLinkRequest
+	49,  // 164: changes.v1.ChangesService.DeleteLink:input_type -> changes.v1.DeleteLinkRequest
+	51,  // 165: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	59,  // 166: changes.v1.ChangesService.SetPrincipalName:input_type -> changes.v1.SetPrincipalNameRequest
+	53,  // 167: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	55,  // 168: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	61,  // 169: changes.v1.ChangesService.ListDeployments:input_type -> changes.v1.ListDeploymentsRequest
+	66,  // 170: changes.v1.ChangesService.ListDeclarations:input_type -> changes.v1.ListDeclarationsRequest
+	68,  // 171: changes.v1.ChangesService.UpdateDeployment:input_type -> changes.v1.UpdateDeploymentRequest
+	57,  // 172: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	6,   // 173: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	14,  // 174: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	16,  // 175: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	18,  // 176: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	20,  // 177: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	22,  // 178: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	24,  // 179: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	26,  // 180: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	29,  // 181: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	31,  // 182: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	34,  // 183: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	43,  // 184: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	45,  // 185: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	48,  // 186: changes.v1.ChangesService.PutLink:output_type -> changes.v1.PutLinkResponse
+	50,  // 187: changes.v1.ChangesService.DeleteLink:output_type -> changes.v1.DeleteLinkResponse
+	52,  // 188: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	60,  // 189: changes.v1.ChangesService.SetPrincipalName:output_type -> changes.v1.SetPrincipalNameResponse
+	54,  // 190: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	56,  // 191: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	62,  // 192: changes.v1.ChangesService.ListDeployments:output_type -> changes.v1.ListDeploymentsResponse
+	67,  // 193: changes.v1.ChangesService.ListDeclarations:output_type -> changes.v1.ListDeclarationsResponse
+	69,  // 194: changes.v1.ChangesService.UpdateDeployment:output_type -> changes.v1.UpdateDeploymentResponse
+	58,  // 195: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	173, // [173:196] is the sub-list for method output_type
+	150, // [150:173] is the sub-list for method input_type
+	150, // [150:150] is the sub-list for extension type_name
+	150, // [150:150] is the sub-list for extension extendee
+	0,   // [0:150] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -8265,6 +8931,8 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_CreateBackupKey)(nil),
 		(*Change_UpdateDeployment)(nil),
 		(*Change_SignReview)(nil),
+		(*Change_PutLink)(nil),
+		(*Change_DeleteLink)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{}
@@ -8310,6 +8978,8 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_CreateBackupKey)(nil),
 		(*Result_UpdateDeployment)(nil),
 		(*Result_SignReview)(nil),
+		(*Result_PutLink)(nil),
+		(*Result_DeleteLink)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[16].OneofWrappers = []any{}
@@ -8328,9 +8998,15 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[43].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[44].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[45].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[46].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[47].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[55].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[48].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[49].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[50].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[52].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[60].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -8339,7 +9015,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   65,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

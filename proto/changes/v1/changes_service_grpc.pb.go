@@ -34,6 +34,8 @@ const (
 	ChangesService_Import_FullMethodName                      = "/changes.v1.ChangesService/Import"
 	ChangesService_LinkResource_FullMethodName                = "/changes.v1.ChangesService/LinkResource"
 	ChangesService_UnlinkResource_FullMethodName              = "/changes.v1.ChangesService/UnlinkResource"
+	ChangesService_PutLink_FullMethodName                     = "/changes.v1.ChangesService/PutLink"
+	ChangesService_DeleteLink_FullMethodName                  = "/changes.v1.ChangesService/DeleteLink"
 	ChangesService_SetDisplayName_FullMethodName              = "/changes.v1.ChangesService/SetDisplayName"
 	ChangesService_SetPrincipalName_FullMethodName            = "/changes.v1.ChangesService/SetPrincipalName"
 	ChangesService_GetCursor_FullMethodName                   = "/changes.v1.ChangesService/GetCursor"
@@ -99,8 +101,16 @@ type ChangesServiceClient interface {
 	// can have up to 1,000 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
 	// moves the resource from one parent to another. Grants stay where they are.
 	LinkResource(ctx context.Context, in *LinkResourceRequest, opts ...grpc.CallOption) (*LinkResourceResponse, error)
-	// UnlinkResource removes the link from a resource to one of its parents.
+	// UnlinkResource removes all links from a resource to one of its parents, whatever their limits are.
 	UnlinkResource(ctx context.Context, in *UnlinkResourceRequest, opts ...grpc.CallOption) (*UnlinkResourceResponse, error)
+	// PutLink is LinkResource for a link that can have limits: it can work only for the holders of a
+	// permission, and pass on at most a role. The limits are part of a link's identity, so two resources
+	// can have several links. With previous, it atomically replaces another link of the resource. To make
+	// the link expire, send it through Apply with until. Requires cluster feature level 34.
+	PutLink(ctx context.Context, in *PutLinkRequest, opts ...grpc.CallOption) (*PutLinkResponse, error)
+	// DeleteLink removes the link that has exactly these limits, and keeps any others to that parent.
+	// Requires cluster feature level 34.
+	DeleteLink(ctx context.Context, in *DeleteLinkRequest, opts ...grpc.CallOption) (*DeleteLinkResponse, error)
 	// SetDisplayName sets or removes the name by which people find a resource. It does not affect
 	// access.
 	SetDisplayName(ctx context.Context, in *SetDisplayNameRequest, opts ...grpc.CallOption) (*SetDisplayNameResponse, error)
@@ -272,6 +282,26 @@ func (c *changesServiceClient) UnlinkResource(ctx context.Context, in *UnlinkRes
 	return out, nil
 }
 
+func (c *changesServiceClient) PutLink(ctx context.Context, in *PutLinkRequest, opts ...grpc.CallOption) (*PutLinkResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutLinkResponse)
+	err := c.cc.Invoke(ctx, ChangesService_PutLink_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) DeleteLink(ctx context.Context, in *DeleteLinkRequest, opts ...grpc.CallOption) (*DeleteLinkResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteLinkResponse)
+	err := c.cc.Invoke(ctx, ChangesService_DeleteLink_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *changesServiceClient) SetDisplayName(ctx context.Context, in *SetDisplayNameRequest, opts ...grpc.CallOption) (*SetDisplayNameResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetDisplayNameResponse)
@@ -407,8 +437,16 @@ type ChangesServiceServer interface {
 	// can have up to 1,000 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
 	// moves the resource from one parent to another. Grants stay where they are.
 	LinkResource(context.Context, *LinkResourceRequest) (*LinkResourceResponse, error)
-	// UnlinkResource removes the link from a resource to one of its parents.
+	// UnlinkResource removes all links from a resource to one of its parents, whatever their limits are.
 	UnlinkResource(context.Context, *UnlinkResourceRequest) (*UnlinkResourceResponse, error)
+	// PutLink is LinkResource for a link that can have limits: it can work only for the holders of a
+	// permission, and pass on at most a role. The limits are part of a link's identity, so two resources
+	// can have several links. With previous, it atomically replaces another link of the resource. To make
+	// the link expire, send it through Apply with until. Requires cluster feature level 34.
+	PutLink(context.Context, *PutLinkRequest) (*PutLinkResponse, error)
+	// DeleteLink removes the link that has exactly these limits, and keeps any others to that parent.
+	// Requires cluster feature level 34.
+	DeleteLink(context.Context, *DeleteLinkRequest) (*DeleteLinkResponse, error)
 	// SetDisplayName sets or removes the name by which people find a resource. It does not affect
 	// access.
 	SetDisplayName(context.Context, *SetDisplayNameRequest) (*SetDisplayNameResponse, error)
@@ -484,6 +522,12 @@ func (UnimplementedChangesServiceServer) LinkResource(context.Context, *LinkReso
 }
 func (UnimplementedChangesServiceServer) UnlinkResource(context.Context, *UnlinkResourceRequest) (*UnlinkResourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UnlinkResource not implemented")
+}
+func (UnimplementedChangesServiceServer) PutLink(context.Context, *PutLinkRequest) (*PutLinkResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutLink not implemented")
+}
+func (UnimplementedChangesServiceServer) DeleteLink(context.Context, *DeleteLinkRequest) (*DeleteLinkResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteLink not implemented")
 }
 func (UnimplementedChangesServiceServer) SetDisplayName(context.Context, *SetDisplayNameRequest) (*SetDisplayNameResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetDisplayName not implemented")
@@ -752,6 +796,42 @@ func _ChangesService_UnlinkResource_Handler(srv interface{}, ctx context.Context
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ChangesService_PutLink_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutLinkRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).PutLink(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_PutLink_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).PutLink(ctx, req.(*PutLinkRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_DeleteLink_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteLinkRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).DeleteLink(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_DeleteLink_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).DeleteLink(ctx, req.(*DeleteLinkRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ChangesService_SetDisplayName_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetDisplayNameRequest)
 	if err := dec(in); err != nil {
@@ -950,6 +1030,14 @@ var ChangesService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UnlinkResource",
 			Handler:    _ChangesService_UnlinkResource_Handler,
+		},
+		{
+			MethodName: "PutLink",
+			Handler:    _ChangesService_PutLink_Handler,
+		},
+		{
+			MethodName: "DeleteLink",
+			Handler:    _ChangesService_DeleteLink_Handler,
 		},
 		{
 			MethodName: "SetDisplayName",

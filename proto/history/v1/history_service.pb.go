@@ -221,6 +221,9 @@ const (
 	// A node of the cluster. The record contains its name, and the circumstances as the description.
 	// Recorded from cluster feature level 34, and shown only to cluster keys.
 	RecordType_NODE RecordType = 23
+	// A link that has limits or expires. It is linked, unlinked, or updated when its expiry changes. The
+	// record has its parent, limits and expiry.
+	RecordType_LIMITED_LINK RecordType = 24
 )
 
 // Enum value maps for RecordType.
@@ -250,6 +253,7 @@ var (
 		21: "RESOURCE_TYPES",
 		22: "PRINCIPAL_NAME",
 		23: "NODE",
+		24: "LIMITED_LINK",
 	}
 	RecordType_value = map[string]int32{
 		"RECORD_TYPE_UNSPECIFIED": 0,
@@ -276,6 +280,7 @@ var (
 		"RESOURCE_TYPES":          21,
 		"PRINCIPAL_NAME":          22,
 		"NODE":                    23,
+		"LIMITED_LINK":            24,
 	}
 )
 
@@ -833,7 +838,7 @@ type Record struct {
 	RateLimits *v1.RateLimits `protobuf:"bytes,6,opt,name=rate_limits,json=rateLimits,proto3" json:"rate_limits,omitempty"`
 	// For an access review, its outcome.
 	Review *Review `protobuf:"bytes,7,opt,name=review,proto3" json:"review,omitempty"`
-	// For a grant, a membership or a key, its expiry time. Unset if it does not expire.
+	// For a grant, a membership, a link or a key, its expiry time. Unset if it does not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// For a role, its conditions. The role applies only to requests whose values satisfy all of them.
 	Conditions []string `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
@@ -859,8 +864,12 @@ type Record struct {
 	OccurredAt *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=occurred_at,json=occurredAt,proto3,oneof" json:"occurred_at,omitempty"`
 	// For a role, whether tenants can grant it even if it has reserved permissions.
 	TenantGrantable *bool `protobuf:"varint,19,opt,name=tenant_grantable,json=tenantGrantable,proto3,oneof" json:"tenant_grantable,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// For a limited link, the permission whose holders it is for.
+	HoldersOf *NamedRecord `protobuf:"bytes,20,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// For a limited link, the role whose permissions it passes on at most.
+	UpTo          *NamedRecord `protobuf:"bytes,21,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Record) Reset() {
@@ -1024,6 +1033,20 @@ func (x *Record) GetTenantGrantable() bool {
 		return *x.TenantGrantable
 	}
 	return false
+}
+
+func (x *Record) GetHoldersOf() *NamedRecord {
+	if x != nil {
+		return x.HoldersOf
+	}
+	return nil
+}
+
+func (x *Record) GetUpTo() *NamedRecord {
+	if x != nil {
+		return x.UpTo
+	}
+	return nil
 }
 
 // RequiredPermission is a requirement of a permission.
@@ -2967,7 +2990,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x05Cause\x12)\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x15.history.v1.CauseTypeR\x04type\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\xc1\a\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xca\b\n" +
 	"\x06Record\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x1c\n" +
@@ -2993,7 +3016,11 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x04like\x18\x11 \x01(\v2\x17.history.v1.NamedRecordH\x06R\x04like\x88\x01\x01\x12@\n" +
 	"\voccurred_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampH\aR\n" +
 	"occurredAt\x88\x01\x01\x12.\n" +
-	"\x10tenant_grantable\x18\x13 \x01(\bH\bR\x0ftenantGrantable\x88\x01\x01B\b\n" +
+	"\x10tenant_grantable\x18\x13 \x01(\bH\bR\x0ftenantGrantable\x88\x01\x01\x12;\n" +
+	"\n" +
+	"holders_of\x18\x14 \x01(\v2\x17.history.v1.NamedRecordH\tR\tholdersOf\x88\x01\x01\x121\n" +
+	"\x05up_to\x18\x15 \x01(\v2\x17.history.v1.NamedRecordH\n" +
+	"R\x04upTo\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
 	"\v_parent_uriB\v\n" +
 	"\t_reservedB\x11\n" +
@@ -3002,7 +3029,9 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\a_backupB\a\n" +
 	"\x05_likeB\x0e\n" +
 	"\f_occurred_atB\x13\n" +
-	"\x11_tenant_grantable\"H\n" +
+	"\x11_tenant_grantableB\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_to\"H\n" +
 	"\x12RequiredPermission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x0e\n" +
@@ -3221,7 +3250,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\vTRANSFERRED\x10\x13\x12\x0e\n" +
 	"\n" +
 	"DOWNLOADED\x10\x14\x12\r\n" +
-	"\tRECOVERED\x10\x15*\x86\x03\n" +
+	"\tRECOVERED\x10\x15*\x98\x03\n" +
 	"\n" +
 	"RecordType\x12\x1b\n" +
 	"\x17RECORD_TYPE_UNSPECIFIED\x10\x00\x12\v\n" +
@@ -3252,7 +3281,8 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\rRESOURCE_STOP\x10\x14\x12\x12\n" +
 	"\x0eRESOURCE_TYPES\x10\x15\x12\x12\n" +
 	"\x0ePRINCIPAL_NAME\x10\x16\x12\b\n" +
-	"\x04NODE\x10\x17*\xd2\x01\n" +
+	"\x04NODE\x10\x17\x12\x10\n" +
+	"\fLIMITED_LINK\x10\x18*\xd2\x01\n" +
 	"\tCauseType\x12\x1a\n" +
 	"\x16CAUSE_TYPE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eRESOURCE_MOVED\x10\x01\x12\x14\n" +
@@ -3348,51 +3378,53 @@ var file_proto_history_v1_history_service_proto_depIdxs = []int32{
 	7,  // 17: history.v1.Record.requirements:type_name -> history.v1.RequiredPermission
 	9,  // 18: history.v1.Record.like:type_name -> history.v1.NamedRecord
 	29, // 19: history.v1.Record.occurred_at:type_name -> google.protobuf.Timestamp
-	29, // 20: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
-	33, // 21: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	29, // 22: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
-	29, // 23: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
-	34, // 24: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
-	3,  // 25: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
-	35, // 26: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 27: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	3,  // 28: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
-	3,  // 29: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
-	29, // 30: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
-	29, // 31: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
-	28, // 32: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
-	18, // 33: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
-	29, // 34: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
-	4,  // 35: history.v1.TenantEvent.changes:type_name -> history.v1.Change
-	29, // 36: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
-	29, // 37: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
-	33, // 38: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	21, // 39: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	35, // 40: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 41: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	21, // 42: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	21, // 43: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
-	10, // 44: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
-	12, // 45: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
-	14, // 46: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
-	16, // 47: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
-	19, // 48: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
-	22, // 49: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
-	24, // 50: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
-	26, // 51: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
-	11, // 52: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
-	13, // 53: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
-	15, // 54: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
-	17, // 55: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
-	20, // 56: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
-	23, // 57: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
-	25, // 58: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
-	27, // 59: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
-	52, // [52:60] is the sub-list for method output_type
-	44, // [44:52] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	9,  // 20: history.v1.Record.holders_of:type_name -> history.v1.NamedRecord
+	9,  // 21: history.v1.Record.up_to:type_name -> history.v1.NamedRecord
+	29, // 22: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
+	33, // 23: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	29, // 24: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 25: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
+	34, // 26: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 27: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
+	35, // 28: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 29: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	3,  // 30: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
+	3,  // 31: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
+	29, // 32: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
+	29, // 33: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
+	28, // 34: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
+	18, // 35: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
+	29, // 36: history.v1.TenantEvent.time:type_name -> google.protobuf.Timestamp
+	4,  // 37: history.v1.TenantEvent.changes:type_name -> history.v1.Change
+	29, // 38: history.v1.ListTenantEventsRequest.since:type_name -> google.protobuf.Timestamp
+	29, // 39: history.v1.ListTenantEventsRequest.until:type_name -> google.protobuf.Timestamp
+	33, // 40: history.v1.ListTenantEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	21, // 41: history.v1.ListTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	35, // 42: history.v1.ListTenantEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 43: history.v1.ListTenantEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	21, // 44: history.v1.WatchTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	21, // 45: history.v1.PollTenantEventsResponse.events:type_name -> history.v1.TenantEvent
+	10, // 46: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
+	12, // 47: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
+	14, // 48: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
+	16, // 49: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
+	19, // 50: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
+	22, // 51: history.v1.HistoryService.ListTenantEvents:input_type -> history.v1.ListTenantEventsRequest
+	24, // 52: history.v1.HistoryService.WatchTenantEvents:input_type -> history.v1.WatchTenantEventsRequest
+	26, // 53: history.v1.HistoryService.PollTenantEvents:input_type -> history.v1.PollTenantEventsRequest
+	11, // 54: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
+	13, // 55: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
+	15, // 56: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
+	17, // 57: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
+	20, // 58: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
+	23, // 59: history.v1.HistoryService.ListTenantEvents:output_type -> history.v1.ListTenantEventsResponse
+	25, // 60: history.v1.HistoryService.WatchTenantEvents:output_type -> history.v1.WatchTenantEventsResponse
+	27, // 61: history.v1.HistoryService.PollTenantEvents:output_type -> history.v1.PollTenantEventsResponse
+	54, // [54:62] is the sub-list for method output_type
+	46, // [46:54] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_proto_history_v1_history_service_proto_init() }

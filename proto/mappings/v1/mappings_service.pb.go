@@ -1368,7 +1368,11 @@ type MappedRecord struct {
 	// of a role or group.
 	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether a grant names a role.
-	IsRole        bool `protobuf:"varint,6,opt,name=is_role,json=isRole,proto3" json:"is_role,omitempty"`
+	IsRole bool `protobuf:"varint,6,opt,name=is_role,json=isRole,proto3" json:"is_role,omitempty"`
+	// The pass of a link, if it has one.
+	HoldersOf string `protobuf:"bytes,7,opt,name=holders_of,json=holdersOf,proto3" json:"holders_of,omitempty"`
+	// The role that limits a link, if it has one.
+	UpTo          string `protobuf:"bytes,8,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1443,6 +1447,20 @@ func (x *MappedRecord) GetIsRole() bool {
 		return x.IsRole
 	}
 	return false
+}
+
+func (x *MappedRecord) GetHoldersOf() string {
+	if x != nil {
+		return x.HoldersOf
+	}
+	return ""
+}
+
+func (x *MappedRecord) GetUpTo() string {
+	if x != nil {
+		return x.UpTo
+	}
+	return ""
 }
 
 // Redirect says that a command at feature level 33 has taken a mapping's records from one name or
@@ -1645,14 +1663,17 @@ const file_proto_mappings_v1_mappings_service_proto_rawDesc = "" +
 	"\x0fhand_made_count\x18\x0e \x01(\x05R\rhandMadeCount\x12&\n" +
 	"\x0fkeeps_hand_made\x18\x0f \x01(\bR\rkeepsHandMadeJ\x04\b\x03\x10\x04J\x04\b\t\x10\n" +
 	"J\x04\b\n" +
-	"\x10\vR\achangesR\bmeaningsR\x12obsolete_redirects\"\xb1\x01\n" +
+	"\x10\vR\achangesR\bmeaningsR\x12obsolete_redirects\"\xe5\x01\n" +
 	"\fMappedRecord\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1a\n" +
 	"\beveryone\x18\x03 \x01(\bR\beveryone\x12!\n" +
 	"\fresource_uri\x18\x04 \x01(\tR\vresourceUri\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12\x17\n" +
-	"\ais_role\x18\x06 \x01(\bR\x06isRole\"\xa7\x01\n" +
+	"\ais_role\x18\x06 \x01(\bR\x06isRole\x12\x1d\n" +
+	"\n" +
+	"holders_of\x18\a \x01(\tR\tholdersOf\x12\x13\n" +
+	"\x05up_to\x18\b \x01(\tR\x04upTo\"\xa7\x01\n" +
 	"\bRedirect\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +

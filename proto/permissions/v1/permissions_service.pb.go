@@ -4104,7 +4104,14 @@ type Link struct {
 	// The resource that inherits, without wildcards.
 	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The parent, without wildcards.
-	ParentUri     string `protobuf:"bytes,2,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	ParentUri string `protobuf:"bytes,2,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// If set, the link works only for principals who have this permission, the pass, on resource_uri.
+	// Only stored links have limits: the parents of a request are rejected if they have one.
+	HoldersOf *string `protobuf:"bytes,3,opt,name=holders_of,json=holdersOf,proto3,oneof" json:"holders_of,omitempty"`
+	// If set, the link passes on only the unconditional permissions of this role.
+	UpTo *string `protobuf:"bytes,4,opt,name=up_to,json=upTo,proto3,oneof" json:"up_to,omitempty"`
+	// The expiry time of a stored link. Unset if it does not expire.
+	Until         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4151,6 +4158,27 @@ func (x *Link) GetParentUri() string {
 		return x.ParentUri
 	}
 	return ""
+}
+
+func (x *Link) GetHoldersOf() string {
+	if x != nil && x.HoldersOf != nil {
+		return *x.HoldersOf
+	}
+	return ""
+}
+
+func (x *Link) GetUpTo() string {
+	if x != nil && x.UpTo != nil {
+		return *x.UpTo
+	}
+	return ""
+}
+
+func (x *Link) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
 }
 
 // Omitted lists what a resource's type declares and a request did not send. That is not an error,
@@ -4669,11 +4697,18 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x17CheckPermissionResponse\x12\x16\n" +
 	"\x06passed\x18\x01 \x01(\bR\x06passed\x12R\n" +
 	"\x13missing_permissions\x18\x02 \x03(\v2!.permissions.v1.MissingPermissionR\x12missingPermissions\x12\x14\n" +
-	"\x05token\x18n \x01(\tR\x05token\"H\n" +
+	"\x05token\x18n \x01(\tR\x05token\"\xe0\x01\n" +
 	"\x04Link\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12\x1d\n" +
 	"\n" +
-	"parent_uri\x18\x02 \x01(\tR\tparentUri\"\x8c\x01\n" +
+	"parent_uri\x18\x02 \x01(\tR\tparentUri\x12\"\n" +
+	"\n" +
+	"holders_of\x18\x03 \x01(\tH\x00R\tholdersOf\x88\x01\x01\x12\x18\n" +
+	"\x05up_to\x18\x04 \x01(\tH\x01R\x04upTo\x88\x01\x01\x125\n" +
+	"\x05until\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampH\x02R\x05until\x88\x01\x01B\r\n" +
+	"\v_holders_ofB\b\n" +
+	"\x06_up_toB\b\n" +
+	"\x06_until\"\x8c\x01\n" +
 	"\aOmitted\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12.\n" +
 	"\aparents\x18\x02 \x03(\v2\x14.permissions.v1.LinkR\aparents\x12\x16\n" +
@@ -4825,45 +4860,46 @@ var file_proto_permissions_v1_permissions_service_proto_depIdxs = []int32{
 	47, // 48: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
 	44, // 49: permissions.v1.CheckPermissionRequest.parents:type_name -> permissions.v1.Link
 	9,  // 50: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
-	44, // 51: permissions.v1.Omitted.parents:type_name -> permissions.v1.Link
-	48, // 52: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
-	10, // 53: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
-	12, // 54: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
-	14, // 55: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
-	16, // 56: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
-	18, // 57: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
-	21, // 58: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
-	23, // 59: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
-	25, // 60: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
-	27, // 61: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
-	29, // 62: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
-	31, // 63: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	33, // 64: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	35, // 65: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
-	37, // 66: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
-	39, // 67: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
-	42, // 68: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
-	11, // 69: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
-	13, // 70: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
-	15, // 71: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
-	17, // 72: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
-	19, // 73: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
-	22, // 74: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
-	24, // 75: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
-	26, // 76: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
-	28, // 77: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
-	30, // 78: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
-	32, // 79: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	34, // 80: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	36, // 81: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
-	38, // 82: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
-	40, // 83: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
-	43, // 84: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
-	69, // [69:85] is the sub-list for method output_type
-	53, // [53:69] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	48, // 51: permissions.v1.Link.until:type_name -> google.protobuf.Timestamp
+	44, // 52: permissions.v1.Omitted.parents:type_name -> permissions.v1.Link
+	48, // 53: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
+	10, // 54: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
+	12, // 55: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
+	14, // 56: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
+	16, // 57: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
+	18, // 58: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
+	21, // 59: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
+	23, // 60: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
+	25, // 61: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
+	27, // 62: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
+	29, // 63: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
+	31, // 64: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	33, // 65: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	35, // 66: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
+	37, // 67: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
+	39, // 68: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
+	42, // 69: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
+	11, // 70: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
+	13, // 71: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
+	15, // 72: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
+	17, // 73: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
+	19, // 74: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
+	22, // 75: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
+	24, // 76: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
+	26, // 77: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
+	28, // 78: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
+	30, // 79: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
+	32, // 80: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	34, // 81: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	36, // 82: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
+	38, // 83: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
+	40, // 84: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
+	43, // 85: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
+	70, // [70:86] is the sub-list for method output_type
+	54, // [54:70] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_proto_permissions_v1_permissions_service_proto_init() }
@@ -4895,6 +4931,7 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[36].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[38].OneofWrappers = []any{}
 	file_proto_permissions_v1_permissions_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_permissions_v1_permissions_service_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
