@@ -85,10 +85,8 @@ func (d *Difference) Change() *changesv1.Change {
 		c.Change = &changesv1.Change_RemoveMembers{RemoveMembers: &accessv1.RemoveGroupMembersRequest{Name: d.Name}}
 	case d.Kind == Membership:
 		c.Change = &changesv1.Change_AddMembers{AddMembers: &accessv1.AddGroupMembersRequest{Name: d.Name}}
-	case d.Kind == Link && restricts:
-		c.Change = &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{ResourceUri: d.Resource, ParentUri: d.Name}}
 	case d.Kind == Link:
-		c.Change = &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{ResourceUri: d.Resource, ParentUri: d.Name}}
+		c = d.linkChange()
 	case d.Action == Close:
 		c.Change = &changesv1.Change_CloseResource{CloseResource: &changesv1.CloseResourceRequest{ResourceUri: d.Resource}}
 	case d.Action == Open:

@@ -86,6 +86,8 @@ var changeActions = map[protoreflect.Name][]recordAction{
 	"start_on_resource":              {{fsm.TypeResourceStop, fsm.Started}},
 	"link_resource":                  {{fsm.TypeLink, fsm.Linked}},
 	"unlink_resource":                {{fsm.TypeLink, fsm.Unlinked}},
+	"put_link":                       {{fsm.TypeLink, fsm.Linked}},
+	"delete_link":                    {{fsm.TypeLink, fsm.Unlinked}},
 	"set_display_name":               {{fsm.TypeDisplayName, fsm.Updated}},
 	"set_principal_name":             {{fsm.TypePrincipalName, fsm.Updated}},
 	"set_resource_types":             {{fsm.TypeResourceTypes, fsm.Updated}},
@@ -99,7 +101,8 @@ var changeActions = map[protoreflect.Name][]recordAction{
 func DirectionOfChange(c *changesv1.Change) (d fsm.Direction) {
 	m := c.ProtoReflect()
 	field, link := m.WhichOneof(m.Descriptor().Oneofs().ByName("change")), c.GetLinkResource()
-	if isMove := link != nil && link.PreviousParentUri != nil; isMove || field == nil || changeActions[field.Name()] == nil {
+	isMove := link != nil && link.PreviousParentUri != nil || c.GetPutLink().GetPrevious() != nil
+	if isMove || field == nil || changeActions[field.Name()] == nil {
 		return fsm.Direction{MayAdd: true, MayRemove: true}
 	}
 	for _, a := range changeActions[field.Name()] {
@@ -113,6 +116,7 @@ func DirectionOfChange(c *changesv1.Change) (d fsm.Direction) {
 var renamedTypes = map[historyv1.RecordType]fsm.RecordType{
 	historyv1.RecordType_API_KEY: fsm.TypeKey, historyv1.RecordType_PROVIDER_USER: fsm.TypePushedUser,
 	historyv1.RecordType_PROVIDER_GROUP: fsm.TypePushedGroup, historyv1.RecordType_PROVIDER_MEMBERSHIP: fsm.TypePushedMembership,
+	historyv1.RecordType_LIMITED_LINK: fsm.TypeLink,
 }
 
 // DirectionOfEvent is DirectionOfChange for a change in the history.

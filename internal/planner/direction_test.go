@@ -44,7 +44,8 @@ func TestEveryChangeHasADirection(t *testing.T) {
 		}
 	}
 	move := &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{PreviousParentUri: new("/a")}}}
-	for _, change := range []*changesv1.Change{nil, {}, move} {
+	replacement := &changesv1.Change{Change: &changesv1.Change_PutLink{PutLink: &changesv1.PutLinkRequest{Previous: &changesv1.PreviousLink{}}}}
+	for _, change := range []*changesv1.Change{nil, {}, move, replacement} {
 		if got := DirectionOfChange(change); got != eitherWay {
 			t.Errorf("%v: %+v", change, got)
 		}
@@ -56,7 +57,7 @@ func TestEveryEventHasADirection(t *testing.T) {
 	pairs := map[string]string{
 		"GRANT": "GRANTED REVOKED", "MEMBERSHIP": "GRANTED REVOKED", "LINK": "LINKED UNLINKED", "RESOURCE": "OPENED CLOSED",
 		"PRINCIPAL": "STARTED STOPPED", "RESOURCE_STOP": "STARTED STOPPED", "API_KEY": "CREATED INVALIDATED",
-		"ROLE": "CREATED DELETED", "PERMISSION": "CREATED DELETED", "GROUP": " DELETED",
+		"ROLE": "CREATED DELETED", "PERMISSION": "CREATED DELETED", "GROUP": " DELETED", "LIMITED_LINK": "LINKED UNLINKED",
 	}
 	neutral := strings.Fields("DISPLAY_NAME PRINCIPAL_NAME REVIEW RESOURCE_TYPES NODE")
 	unknown := strings.Fields("RECORD_TYPE_UNSPECIFIED CLUSTER ORGANISATION PROJECT BACKUP PROVIDER PROVIDER_USER PROVIDER_GROUP PROVIDER_MEMBERSHIP")

@@ -32,7 +32,7 @@ func (m model) clone() model {
 	return model{State{maps.Clone(m.Records), maps.Clone(m.Names), maps.Clone(m.PrincipalNames)}}
 }
 
-func draw(random *rand.Rand) model {
+func draw(random *rand.Rand, hasLimits bool) model {
 	m := model{NewState()}
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
 	some := func(all []string) []string {
@@ -79,10 +79,19 @@ func draw(random *rand.Rand) model {
 		}
 	}
 	for range 10 {
-		if link := (Record{Kind: Link, Resource: pick(modelResources), Name: pick(modelResources)}); !m.Has(link) {
-			if m.Put(link, nil); m.validate() != nil {
-				delete(m.Records, link)
-			}
+		link := Record{Kind: Link, Resource: pick(modelResources), Name: pick(modelResources)}
+		if hasLimits && oneIn(2) {
+			link.HoldersOf = pick(permissions)
+		}
+		if hasLimits && oneIn(3) {
+			link.UpTo = pick(roles)
+		}
+		if m.Has(link) {
+			continue
+		}
+		add(link)
+		if m.validate() != nil {
+			delete(m.Records, link)
 		}
 	}
 	return m
@@ -145,6 +154,9 @@ func (m model) validate() error {
 			needed = []Record{{Kind: Group, Name: r.Name}, {Kind: Group, Name: r.Principal}}
 		case r.Kind == Membership:
 			needed = []Record{{Kind: Group, Name: r.Name}}
+		case r.Kind == Link:
+			needed = []Record{{Kind: Permission, Name: r.HoldersOf}, {Kind: Role, Name: r.UpTo}}
+			needed = slices.DeleteFunc(needed, func(limit Record) bool { return limit.Name == "" })
 		case r.Kind == Role:
 			for _, name := range v.Definition.Permissions {
 				needed = append(needed, Record{Kind: Permission, Name: name})
@@ -168,8 +180,7 @@ type access struct {
 
 // allowed returns all that anna may do.
 func (m model) allowed() map[access]bool {
-	all, parents := map[access]bool{}, m.edges()
-	maps.DeleteFunc(parents, func(uri string, _ []string) bool { return m.Has(Record{Kind: Closed, Resource: uri}) })
+	all := map[access]bool{}
 	for _, at := range modelExpiries[:3] {
 		groups := map[string][]string{}
 		for r, v := range m.Records {
@@ -194,15 +205,41 @@ func (m model) allowed() map[access]bool {
 		}
 	}
 	inherited := maps.Clone(all)
-	for _, uri := range modelResources {
-		ancestors := reach(parents, uri, map[string]bool{})
-		for a := range all {
-			if ancestors[a.uri] {
-				inherited[access{uri, a.permission, a.conditions, a.at}] = true
-			}
+	for a := range all {
+		for uri := range reach(m.heirs(a, all), a.uri, map[string]bool{}) {
+			inherited[access{uri, a.permission, a.conditions, a.at}] = true
 		}
 	}
 	return inherited
+}
+
+// heirs leads from each resource to those that inherit a permission from it, given what anna is granted.
+func (m model) heirs(a access, granted map[access]bool) map[string][]string {
+	isOpen := func(uri string) bool { return !m.Has(Record{Kind: Closed, Resource: uri}) }
+	hasPass := func(link Record) bool {
+		for uri := link.Resource; uri != "/"; uri = path.Dir(uri) {
+			if has := granted[access{uri, link.HoldersOf, 0, a.at}]; has || !isOpen(uri) {
+				return has
+			}
+		}
+		return false
+	}
+	all := map[string][]string{}
+	for _, uri := range modelResources {
+		if isOpen(uri) {
+			all[path.Dir(uri)] = append(all[path.Dir(uri)], uri)
+		}
+	}
+	for r, v := range m.Records {
+		switch {
+		case r.Kind != Link || v.Until < a.at || !isOpen(r.Resource):
+		case r.HoldersOf != "" && !hasPass(r):
+		case r.UpTo != "" && !m.gives([]string{r.UpTo}, nil).Has(a.permission):
+		default:
+			all[r.Name] = append(all[r.Name], r.Resource)
+		}
+	}
+	return all
 }
 
 // remove deletes a role, a permission or a group, and all that refers to it.
@@ -259,6 +296,15 @@ func (m model) apply(c *changesv1.Change) error {
 		give(Record{Kind: Link, Resource: c.LinkResource.ResourceUri, Name: c.LinkResource.ParentUri})
 	case *changesv1.Change_UnlinkResource:
 		err = take(Record{Kind: Link, Resource: c.UnlinkResource.ResourceUri, Name: c.UnlinkResource.ParentUri})
+		if !c.UnlinkResource.GetKeepLimited() {
+			err = errors.New("it would also remove the links with limits")
+		}
+	case *changesv1.Change_PutLink:
+		l := c.PutLink
+		give(Record{Kind: Link, Resource: l.ResourceUri, Name: l.ParentUri, HoldersOf: l.GetHoldersOf(), UpTo: l.GetUpTo()})
+	case *changesv1.Change_DeleteLink:
+		l := c.DeleteLink
+		err = take(Record{Kind: Link, Resource: l.ResourceUri, Name: l.ParentUri, HoldersOf: l.GetHoldersOf(), UpTo: l.GetUpTo()})
 	case *changesv1.Change_CloseResource:
 		give(Record{Kind: Closed, Resource: c.CloseResource.ResourceUri})
 	case *changesv1.Change_OpenResource:
@@ -318,8 +364,9 @@ func drawComparison(random *rand.Rand) (c Comparison, before, after model) {
 		isOutside[modelResources[random.IntN(len(modelResources))]] = true
 	}
 	c.Boundary = func(r Record) bool { return !isOutside[r.Resource] }
+	hasLimits := random.IntN(2) == 0
 	for {
-		before, after = draw(random), draw(random)
+		before, after = draw(random, hasLimits), draw(random, hasLimits)
 		c.Stored, c.Desired = before.clone().State, after.clone().State
 		maps.DeleteFunc(after.Records, func(r Record, _ Value) bool { return isOutside[r.Resource] })
 		maps.DeleteFunc(after.Names, func(uri string, _ Label) bool { return isOutside[uri] })
@@ -327,6 +374,7 @@ func drawComparison(random *rand.Rand) (c Comparison, before, after model) {
 		for r, v := range before.Records {
 			if isOutside[r.Resource] {
 				after.Records[r] = v
+				c.UsesRequirements = c.UsesRequirements || r.HasLimits() // as an export reports
 				isCascading = isCascading || r.Kind == Grant && r.Principal != "anna" && !after.Has(Record{Kind: Group, Name: r.Principal})
 			}
 		}

@@ -29,6 +29,7 @@ func (o Order) All() []*Difference {
 func (c *Comparison) Order(differences []*Difference) (o Order) {
 	var permissions, restrictions, deletions, removals, groupDeletions, additions, joins, liftings, widenings []*Difference
 	deleted := map[Record]bool{}
+	links, differences := orderLinks(differences)
 	rules, differences := c.orderRules(differences)
 	for _, d := range c.SplitRoles(differences) {
 		stage := &additions
@@ -57,7 +58,7 @@ func (c *Comparison) Order(differences []*Difference) (o Order) {
 		*stage = append(*stage, d)
 	}
 	removals, o.Replacements, additions = c.replacements(removals, additions)
-	isIntersected := len(rules.swap) > 0 || c.hasRequirements()
+	isIntersected := len(rules.swap) > 0 || c.needsSeveralRecords()
 	if isIntersected {
 		o.Replacements = lossesFirst(o.Replacements, rules.swap)
 	}
@@ -72,14 +73,14 @@ func (c *Comparison) Order(differences []*Difference) (o Order) {
 	if waits {
 		o.Replacements, deletions = append(o.Replacements, deletions...), nil
 	}
-	o.Restrictions = slices.Concat(permissions, rules.first, restrictions, c.requiringFirst(deletions), removals, groupDeletions)
+	o.Restrictions = slices.Concat(permissions, links.first, rules.first, restrictions, c.requiringFirst(deletions), removals, groupDeletions)
 	if waits {
 		o.Replacements = append(o.Replacements, rules.reserved...)
 	} else {
 		o.Restrictions = append(o.Restrictions, rules.reserved...)
 	}
 	o.NewRoles = append(rules.unreserved, includedFirst(o.NewRoles, c.Desired.Role)...)
-	o.Additions = slices.Concat(additions, joins, liftings, includedFirst(widenings, c.Desired.Role), rules.last)
+	o.Additions = slices.Concat(additions, joins, liftings, includedFirst(widenings, c.Desired.Role), rules.last, links.last)
 	return o
 }
 
@@ -105,6 +106,7 @@ var atomicRank = map[Kind][2]int{
 // and deletions come last. Where it is free to, it keeps their order.
 func (c *Comparison) Atomic(differences []*Difference) []*Difference {
 	var stages [15][]*Difference
+	links, differences := orderLinks(differences)
 	for _, d := range differences {
 		rank := atomicRank[d.Kind][0]
 		if d.Restricts() {
@@ -116,5 +118,5 @@ func (c *Comparison) Atomic(differences []*Difference) []*Difference {
 	*deletions = c.requiringFirst(*deletions)
 	roles := &stages[atomicRank[Role][0]]
 	*roles = includedFirst(*roles, c.Desired.Role)
-	return slices.Concat(stages[:]...)
+	return slices.Concat(links.first, slices.Concat(stages[:]...), links.last)
 }

@@ -13,6 +13,8 @@
 //     whole, and is [Difference.Joined].
 //   - Deterministic: the result does not depend on map order.
 //
+// A change of a link's limits is a removal and an addition, which are [Difference.Joined] unless its old pass or role is deleted.
+//
 // A run may therefore be split into transactions anywhere, and an interrupted one is resumed by comparing again. [Comparison.Atomic] is a
 // shorter sequence for a single transaction. Its prefixes are valid, but not safe.
 package planner
@@ -31,7 +33,7 @@ type Boundary func(Record) bool
 type Comparison struct {
 	Stored, Desired State
 	Boundary        Boundary
-	// UsesRequirements says that the project has requirements, even if neither side lists them.
+	// UsesRequirements says that the project has requirements or links with limits, even if neither side lists them.
 	UsesRequirements bool
 }
 

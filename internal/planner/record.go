@@ -79,6 +79,8 @@ type Record struct {
 	// Name is what is granted or defined, the group of a membership, or the parent of a link. It is also the permission that has a
 	// requirement, is reserved or is stopped. A stop of all permissions has none.
 	Name string
+	// HoldersOf and UpTo are the pass and the role that limit a link, if any. Two resources can have a link for each combination.
+	HoldersOf, UpTo string
 }
 
 // List identifies the records that are replaced together: the grants of a principal on a resource, the links of a resource, or the members
@@ -86,7 +88,7 @@ type Record struct {
 func (r Record) List() Record {
 	switch r.Kind {
 	case Grant, Link:
-		r.IsRole, r.Name = false, ""
+		return Record{Kind: r.Kind, Principal: r.Principal, Resource: r.Resource}
 	case Membership:
 		r.Principal = ""
 	}
@@ -111,6 +113,8 @@ func (r Record) Compare(other Record) int {
 	switch {
 	case order != 0:
 		return order
+	case r.Kind == Link && r.Name == other.Name:
+		return cmp.Or(strings.Compare(r.HoldersOf, other.HoldersOf), strings.Compare(r.UpTo, other.UpTo))
 	case r.IsRole == other.IsRole:
 		return strings.Compare(r.Name, other.Name)
 	case r.IsRole:

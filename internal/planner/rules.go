@@ -160,11 +160,12 @@ func (c *Comparison) orderRules(differences []*Difference) (o ruleOrder, rest []
 	return o, rest
 }
 
-// hasRequirements reports whether access can take several grants. An old one must then never meet a new one, even on another resource.
-func (c *Comparison) hasRequirements() bool {
+// needsSeveralRecords reports whether access can take several grants, or a grant and the limit of a link. An old one must then never meet a
+// new one, even on another resource.
+func (c *Comparison) needsSeveralRecords() bool {
 	has := func(s State) bool {
 		for r := range s.Records {
-			if r.Kind == Requirement {
+			if r.Kind == Requirement || r.HasLimits() {
 				return true
 			}
 		}

@@ -48,6 +48,8 @@ type Record struct {
 	Group      string `json:"group,omitempty"`
 	Resource   string `json:"resource,omitempty"`
 	Parent     string `json:"parent,omitempty"`
+	HoldersOf  string `json:"holders_of,omitempty"`
+	UpTo       string `json:"up_to,omitempty"`
 	Includes   string `json:"includes,omitempty"`
 	Requires   string `json:"requires,omitempty"`
 	Until      string `json:"until,omitempty"`
@@ -73,7 +75,11 @@ func RecordOf(r planner.Record, until planner.Expiry) Record {
 	case planner.Role:
 		out.Role, out.Text = r.Name, "role "+name
 	case planner.Link:
-		out.Parent, out.Text = r.Name, "link from "+resource+" to "+name
+		out.Parent, out.Text = r.Name, "link from "+resource+" to "+name+r.LimitsText()
+		out.HoldersOf, out.UpTo = r.HoldersOf, r.UpTo
+		if r.HasLimits() || !until.IsZero() {
+			out.Kind = "limited_link" // so that a script that does not know limits never reads it as a plain link
+		}
 	case planner.Closed:
 		out.Kind, out.Text = "closed_resource", "closed resource "+resource
 	case planner.StoppedOn:

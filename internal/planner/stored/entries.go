@@ -66,14 +66,14 @@ func In(message proto.Message) (all Entries) {
 				all.closed(r.ResourceUri)
 			}
 			for _, parent := range r.ParentUris {
-				all.link(r.ResourceUri, parent)
+				all.add(planner.Record{Kind: planner.Link, Resource: r.ResourceUri, Name: parent}, nil)
 			}
+			all.links(r.LimitedLinks)
 			all.name(planner.Record{Kind: planner.DisplayName, Resource: r.ResourceUri}, r.DisplayName)
 		}
 	case *accessv1.ListLinksResponse:
-		for _, link := range m.GetLinks() {
-			all.link(link.ResourceUri, link.ParentUri)
-		}
+		all.links(m.GetLinks())
+		all.links(m.GetLimitedLinks())
 	default:
 		panic(fmt.Sprintf("stored: no records are defined for %T", message))
 	}
@@ -129,9 +129,8 @@ func (all *Entries) definitions(d *changesv1.Definitions) {
 	for _, uri := range d.GetClosedResources() {
 		all.closed(uri)
 	}
-	for _, link := range d.GetLinks() {
-		all.link(link.ResourceUri, link.ParentUri)
-	}
+	all.links(d.GetLinks())
+	all.links(d.GetLimitedLinks())
 	for _, r := range d.GetDisplayNames() {
 		all.name(planner.Record{Kind: planner.DisplayName, Resource: r.ResourceUri}, r.DisplayName)
 	}
@@ -178,8 +177,11 @@ func (all *Entries) closed(uri string) {
 	all.add(planner.Record{Kind: planner.Closed, Resource: uri}, nil)
 }
 
-func (all *Entries) link(child, parent string) {
-	all.add(planner.Record{Kind: planner.Link, Resource: child, Name: parent}, nil)
+func (all *Entries) links(links []*permissionsv1.Link) {
+	for _, link := range links {
+		r, _ := planner.LinkOf(link)
+		all.add(r, link.GetUntil())
+	}
 }
 
 func (all *Entries) name(r planner.Record, text string) {

@@ -58,6 +58,7 @@ func TestEveryKindIsRead(t *testing.T) {
 	// The planner compares none of these. Policy files compare the resource types as a whole.
 	types := strings.Fields(`RECORD_TYPE_UNSPECIFIED CLUSTER ORGANISATION PROJECT API_KEY BACKUP REVIEW RESOURCE_TYPES
 		PROVIDER PROVIDER_USER PROVIDER_GROUP PROVIDER_MEMBERSHIP NODE`)
+	types = append(types, "LIMITED_LINK") // of the kind Link
 	for k := range planner.Kinds {
 		if types = append(types, strings.ToUpper(k.String())); !slices.ContainsFunc(differences, func(d *planner.Difference) bool { return d.Kind == k }) {
 			t.Errorf("everyKind has no %s", k)
@@ -95,7 +96,7 @@ func TestEveryKindIsRead(t *testing.T) {
 // A new field of an export may be a restriction, and dropping one gives access.
 func TestEveryFieldOfAnExportIsKnown(t *testing.T) {
 	for message, known := range map[proto.Message]int{
-		&changesv1.ExportResponse{}: 9, &changesv1.Definitions{}: 12, &changesv1.Row{}: 10, &changesv1.Restrictions{}: 6,
+		&changesv1.ExportResponse{}: 9, &changesv1.Definitions{}: 13, &changesv1.Row{}: 13, &changesv1.Restrictions{}: 6,
 	} {
 		if d := message.ProtoReflect().Descriptor(); d.Fields().Len() != known {
 			t.Errorf("%s has a new field: read it in this package, and add an example to everyKind", d.Name())
