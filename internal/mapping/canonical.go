@@ -59,7 +59,7 @@ func canonicalize(r *planner.Record) (err error) {
 		return err
 	case planner.Link:
 		const root = "the root resource / cannot be part of a link"
-		return cmp.Or(parseBelowRoot(&r.Resource, root), parseBelowRoot(&r.Name, root))
+		return cmp.Or(parseBelowRoot(&r.Resource, root), parseBelowRoot(&r.Name, root), checkLimits(*r))
 	case planner.Closed:
 		return parseBelowRoot(&r.Resource, "the root resource / cannot be closed")
 	default:

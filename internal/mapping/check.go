@@ -69,6 +69,9 @@ func (c ruleCheck) run() Findings {
 	if problem := c.bypassedLink(); problem != "" {
 		all = append(all, c.finding(Unsafe, "bypassed link", problem))
 	}
+	if problem := c.bypassedPass(); problem != "" {
+		all = append(all, c.finding(Unsafe, "bypassed pass", problem))
+	}
 	return all
 }
 

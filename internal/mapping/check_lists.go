@@ -38,6 +38,16 @@ func (c ruleCheck) bypassedLink() string {
 	if c.rule.kind != planner.Link || c.rule.If == "" || testsPresence.MatchString(c.rule.If) {
 		return ""
 	}
+	problem := c.grantsAboveLink()
+	if problem == "" || c.rule.has(permissionSlot) { // bypassedPass reports that
+		return ""
+	}
+	return problem + ". If the link is not meant to hide rows, " +
+		"replace its if by an expression under let that is NULL for the rows without a link"
+}
+
+// grantsAboveLink describes grants that reach a link's child by path, while none needs the link. Otherwise it returns "".
+func (c ruleCheck) grantsAboveLink() string {
 	child := c.rule.templates[resourceSlot][0]
 	parents := c.rule.templates[parentSlot]
 	parent := parents[len(parents)-1] // the root, in a tree
@@ -52,8 +62,7 @@ func (c ruleCheck) bypassedLink() string {
 	if above < 0 || slices.ContainsFunc(slices.Concat(grants, links), isParent) {
 		return ""
 	}
-	return fmt.Sprintf("hides nothing, because the grants on %s reach every %s, linked or not: to keep rows private, grant on %s instead. "+
-		"If the link is not meant to hide rows, replace its if by an expression under let that is NULL for the rows without a link",
+	return fmt.Sprintf("hides nothing, because the grants on %s reach every %s, linked or not: to keep rows private, grant on %s instead",
 		grants[above].text, child.text, parent.text)
 }
 

@@ -71,6 +71,9 @@ func (c ruleCheck) checkScopes(f form) error {
 		}
 		allowed := c.yields(scope) + orBelow
 		remedy := "grant on or below " + scope.text
+		if c.rule.kind == planner.Link {
+			remedy = "use a role whose scope contains the link's from"
+		}
 		if place.isScopable {
 			allowed = `[^/]+@` + allowed
 			remedy = "give it a scope on or below " + scope.text

@@ -7,12 +7,15 @@ import (
 	"github.com/remit-io/remit/internal/planner"
 )
 
-// MayGrant reports whether a row could give somebody a role or a permission, by a grant or within a role of its own.
+// MayGrant reports whether a row could give somebody a role or a permission, by a grant or within a role of its own, or
+// could give access through a link that names it as a limit.
 func (m *Mapping) MayGrant(definition planner.Record) bool {
+	name := definition.Name
 	if definition.Kind == planner.Role {
-		return m.mayYield(planner.Grant, roleSlot, definition.Name) || m.mayYield(planner.Role, includesSlot, definition.Name)
+		return m.mayYield(planner.Grant, roleSlot, name) || m.mayYield(planner.Link, roleSlot, name) ||
+			m.mayYield(planner.Role, includesSlot, name)
 	}
-	return m.mayYield(planner.Grant, permissionSlot, definition.Name) || m.MayList(definition.Name)
+	return m.mayYield(planner.Grant, permissionSlot, name) || m.mayYield(planner.Link, permissionSlot, name) || m.MayList(name)
 }
 
 // MayList reports whether a row could put a permission into a role.

@@ -24,6 +24,8 @@ type columns struct {
 	Role       string `json:"role,omitempty"`
 	Permission string `json:"permission,omitempty"`
 	Parent     string `json:"parent,omitempty"`
+	HoldersOf  string `json:"holders_of,omitempty"`
+	UpTo       string `json:"up_to,omitempty"`
 }
 
 // columnsOf returns the fields of a record.
@@ -36,6 +38,8 @@ func columnsOf(r planner.Record) columns {
 		c.Permission = r.Name
 	case r.Kind == planner.Link:
 		c.Parent = r.Name
+		c.HoldersOf = r.HoldersOf
+		c.UpTo = r.UpTo
 	default:
 		c.Group = r.Name
 	}
@@ -59,11 +63,19 @@ func (all Differences) MarshalJSON() ([]byte, error) {
 	}
 	list := make([]difference, len(all))
 	for i, d := range all {
-		list[i] = difference{d.Action, d.Kind.String(), columnsOf(d.Record), d.Until.String(), d.Stored.String(), d.Definition, d.StoredDefinition, d.DisplayName}
+		list[i] = difference{d.Action, kindOf(d), columnsOf(d.Record), d.Until.String(), d.Stored.String(), d.Definition, d.StoredDefinition, d.DisplayName}
 	}
 	var text bytes.Buffer
 	err := cli.WriteIndented(&text, list)
 	return text.Bytes(), err
+}
+
+// kindOf keeps a script that does not know limits from reading a link with a limit or an expiry as a plain one.
+func kindOf(d *planner.Difference) string {
+	if d.Kind == planner.Link && (d.HasLimits() || !d.Until.IsZero() || !d.Stored.IsZero()) {
+		return "limited_link"
+	}
+	return d.Kind.String()
 }
 
 // Describe names the record of a difference, and its new content.
@@ -83,7 +95,7 @@ func DescribeRecord(r planner.Record) string {
 	case planner.Membership:
 		return cli.Name(r.Principal) + " in " + cli.Name(r.Name)
 	case planner.Link:
-		return cli.Name(r.Resource) + " to " + cli.Name(r.Name)
+		return cli.Name(r.Resource) + " to " + cli.Name(r.Name) + r.LimitsText()
 	case planner.StoppedOn:
 		return r.Stop()
 	case planner.Grant:

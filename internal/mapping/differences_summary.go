@@ -20,10 +20,12 @@ type class struct {
 	// granted is the role or permission of a grant.
 	granted    string
 	isEveryone bool
+	// A link that replaces one with a limit can give more, so the two are counted apart.
+	hasPass, hasRoleLimit bool
 }
 
 func classOf(d *planner.Difference) class {
-	c := class{action: d.Action, kind: d.Kind, isEveryone: d.Principal == fsm.Everyone}
+	c := class{action: d.Action, kind: d.Kind, isEveryone: d.Principal == fsm.Everyone, hasPass: d.HoldersOf != "", hasRoleLimit: d.UpTo != ""}
 	switch {
 	case d.IsRole && MayBeMapped(d.Name): // each tenant can have its own
 		c.granted = "custom roles"

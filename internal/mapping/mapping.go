@@ -34,9 +34,13 @@ var syntaxes = map[string]struct {
 		planner.StoppedOn, map[string]slot{"who": principalSlot, "on": resourceSlot, "permission": permissionSlot, "until": untilSlot},
 		[]string{"who or everyone"},
 	},
+	"link": {
+		planner.Link,
+		map[string]slot{"from": resourceSlot, "to": parentSlot, "holders_of": permissionSlot, "up_to": roleSlot, "until": untilSlot},
+		[]string{"from", "to"},
+	},
 	"group":          {planner.Group, map[string]slot{"name": groupSlot}, []string{"name"}},
 	"member":         {planner.Membership, map[string]slot{"who": principalSlot, "of": groupSlot, "until": untilSlot}, []string{"who", "of"}},
-	"link":           {planner.Link, map[string]slot{"from": resourceSlot, "to": parentSlot}, []string{"from", "to"}},
 	"close":          {planner.Closed, map[string]slot{"on": resourceSlot, "until": untilSlot}, []string{"on"}},
 	"display_name":   {planner.DisplayName, map[string]slot{"of": resourceSlot, "is": labelSlot}, []string{"of", "is"}},
 	"principal_name": {planner.PrincipalName, map[string]slot{"of": principalSlot, "is": labelSlot}, []string{"of", "is"}},
@@ -102,6 +106,9 @@ func New(f *File) (*Mapping, error) {
 		r, err := newRule(written, anyTenant)
 		if r.If != "" || r.kind.IsRestriction() {
 			err = errors.New("owns cannot have if, stop or close: a mapping owns the restrictions that it has placed")
+		}
+		if r.hasLimits() {
+			err = errors.New("owns cannot have holders_of or up_to: a pattern covers all links between two resources, so remove the limit")
 		}
 		all, m.owned[r.kind], m.declared[r.kind] = append(all, at(r.line, err)), append(m.owned[r.kind], r), true
 	}
@@ -284,11 +291,15 @@ func namesProviderGroup(r planner.Record) bool {
 
 // field returns where a record has one of the slots before untilSlot.
 func field(r *planner.Record, s slot) *string {
-	switch s {
-	case principalSlot:
+	switch {
+	case s == principalSlot:
 		return &r.Principal
-	case resourceSlot:
+	case s == resourceSlot:
 		return &r.Resource
+	case s == permissionSlot && r.Kind == planner.Link:
+		return &r.HoldersOf
+	case s == roleSlot && r.Kind == planner.Link:
+		return &r.UpTo
 	}
 	return &r.Name
 }

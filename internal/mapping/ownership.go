@@ -48,6 +48,9 @@ func (m *Mapping) expressions() (all []string) {
 	if len(m.owned[planner.Role]) > 0 {
 		all = append(all, expressionOfNames(fsm.MappedRolePart, "(?:"+strings.Join(m.roleParts(), "|")+")"))
 	}
+	if limits := m.linkLimits(); len(limits) > 0 {
+		all = append(all, expressionOfNames(fsm.MappedRolePart, "(?:"+strings.Join(limits, "|")+")"))
+	}
 	return all
 }
 
@@ -98,6 +101,7 @@ func (r *rule) expression(tables []string) string {
 				principals = append(principals, "user\n"+pattern)
 			case s == resourceSlot:
 				resources = append(resources, pattern)
+			case r.kind == planner.Link && s != parentSlot: // a pattern covers all links between two resources
 			case r.kind != planner.Grant:
 				names = append(names, pattern)
 			case s == roleSlot:

@@ -132,18 +132,25 @@ func (p *Preview) addRow(table, key string, row *mapping.Row) error {
 
 // checkName finds the most common rejection, a role or permission that the policy lacks, even for a key that may not ask a node.
 func (p *Preview) checkName(r planner.Record) error {
-	if r.Kind != planner.Grant && r.Kind != planner.StoppedOn {
-		return nil
+	for _, named := range definitionsOf(r) {
+		isDefined := p.stored.Has(named) || p.policy.Has(named) || p.mapping.Owns(named)
+		if !isDefined && api.ScopeInName(named.Name) == "" {
+			return fmt.Errorf("%s %.256q does not exist", named.Kind, named.Name)
+		}
 	}
-	named := planner.Record{Kind: planner.Permission, Name: r.Name}
-	if r.IsRole {
-		named.Kind = planner.Role
+	return nil
+}
+
+// definitionsOf returns the roles and permissions that a grant, a stop or a link names.
+func definitionsOf(r planner.Record) []planner.Record {
+	switch {
+	case r.IsRole:
+		return []planner.Record{{Kind: planner.Role, Name: r.Name}}
+	case r.Kind == planner.Grant, r.Kind == planner.StoppedOn && r.Name != "":
+		return []planner.Record{{Kind: planner.Permission, Name: r.Name}}
+	default:
+		return r.LimitedBy()
 	}
-	isDefined := p.stored.Has(named) || p.policy.Has(named) || p.mapping.Owns(named)
-	if r.Name == "" || api.ScopeInName(r.Name) != "" || isDefined {
-		return nil
-	}
-	return fmt.Errorf("%s %.256q does not exist", named.Kind, r.Name)
 }
 
 func (p *Preview) compare(isOurs planner.Boundary, now planner.Expiry) []*planner.Difference {

@@ -208,6 +208,8 @@ func namedBy(d *planner.Difference) []planner.Record {
 		named = append(named, planner.Record{Kind: planner.Group, Name: d.Name})
 	case d.Kind == planner.Role || d.IsRole:
 		named = append(named, roleNamed(d.Name).Record)
+	case d.UpTo != "":
+		named = append(named, roleNamed(d.UpTo).Record)
 	}
 	if d.Definition != nil {
 		for _, included := range d.Definition.Includes {

@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/internal/relay/remote"
 	"github.com/remit-io/remit/internal/relay/store"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 const (
@@ -59,7 +60,8 @@ type TracedRow struct {
 
 // A Tracer finds rows through the ledger.
 type Tracer struct {
-	db *store.Database
+	db      *store.Database
+	project *remote.Project
 }
 
 // NewTracer fails unless the database feeds the project.
@@ -71,7 +73,7 @@ func NewTracer(ctx context.Context, db *store.Database, project *remote.Project)
 	if _, err := verifyPairing(ctx, db, project, state); err != nil {
 		return nil, err
 	}
-	return &Tracer{db: db}, nil
+	return &Tracer{db: db, project: project}, nil
 }
 
 // OfPrincipal returns the grants, memberships and stops that rows yield for a principal.
@@ -114,7 +116,11 @@ func (t *Tracer) OfCheck(ctx context.Context, request *accessv1.ExplainRequest, 
 		p.Cause = &Cause{Code: cause.Code, Message: cause.Message}
 	}
 	isSupplied := suppliedBy(request)
-	for _, record := range decidingRecords(request, explained) {
+	records, err := t.decidingRecords(ctx, request, explained)
+	if err != nil {
+		return nil, err
+	}
+	for _, record := range withoutDuplicates(records) {
 		origins, err := t.db.OriginsOf(ctx, []ledger.Record{record}, maxRowsOfRecord+1)
 		if err != nil {
 			return nil, err
@@ -161,17 +167,82 @@ func suppliedBy(request *accessv1.ExplainRequest) map[planner.Record]bool {
 	return isSupplied
 }
 
-func decidingRecords(request *accessv1.ExplainRequest, explained *accessv1.ExplainResponse) (all []ledger.Record) {
-	records := recordsOfCause(explained.Cause)
-	if explained.Allowed {
-		records = slices.Concat(recordsOfSources(principalOf(request), explained), recordsOfSources(request.Acting.GetActorId(), explained.Actor))
+func (t *Tracer) decidingRecords(
+	ctx context.Context, request *accessv1.ExplainRequest, explained *accessv1.ExplainResponse,
+) ([]planner.Record, error) {
+	if !explained.Allowed {
+		return recordsOfDenial(explained), nil
 	}
+	ofPrincipal := recordsOfSources(principalOf(request), explained)
+	ofActor := recordsOfSources(request.Acting.GetActorId(), explained.Actor)
+	passes, err := t.recordsOfPasses(ctx, principalOf(request), request.Groups, ofPrincipal, explained.Token)
+	if err != nil {
+		return nil, err
+	}
+	actorsPasses, err := t.recordsOfPasses(ctx, request.Acting.GetActorId(), nil, ofActor, explained.Token)
+	return slices.Concat(ofPrincipal, passes, ofActor, actorsPasses), err
+}
+
+// recordsOfPasses returns what gives a principal the pass of each link among some records. An explanation names only the links.
+func (t *Tracer) recordsOfPasses(
+	ctx context.Context, principal string, groups []string, records []planner.Record, token string,
+) (all []planner.Record, _ error) {
+	who := cli.Holder(principal)
+	for _, link := range withoutDuplicates(records) {
+		if link.HoldersOf == "" {
+			continue
+		}
+		explained, err := accessv1.NewAccessServiceClient(t.project.Conn).Explain(ctx, &accessv1.ExplainRequest{
+			ProjectName: t.project.Name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Groups: groups,
+			Permission: link.HoldersOf, ResourceUri: link.Resource, Token: token,
+		})
+		if err != nil {
+			return nil, err
+		}
+		for _, source := range explained.Sources {
+			if len(source.Links) == 0 { // a pass does not count through links
+				all = append(all, recordsOfSource(principal, source)...)
+			}
+		}
+	}
+	return all, nil
+}
+
+func withoutDuplicates(records []planner.Record) (all []ledger.Record) {
 	for _, r := range records {
 		if record := (ledger.Record{Record: r}); !slices.Contains(all, record) {
 			all = append(all, record)
 		}
 	}
 	return all
+}
+
+// recordsOfDenial returns the link or the restriction that is the cause of a denial.
+func recordsOfDenial(explained *accessv1.ExplainResponse) []planner.Record {
+	code := explained.Cause.GetCode()
+	if code != "PASS_MISSING" && code != "ROLE_LIMIT" {
+		return recordsOfCause(explained.Cause)
+	}
+	facts := explained.Cause.GetFacts()
+	for _, denial := range []*accessv1.Denial{explained.Denial, explained.Actor.GetDenial()} {
+		if link := denial.GetBlockingLink().GetLink(); link != nil && link.ResourceUri == facts.GetOn() {
+			return recordsOfLink(link)
+		}
+	}
+	if facts.GetOn() == "" { // the caller cannot read it
+		return nil
+	}
+	// The link blocks a required permission, so only the cause describes it.
+	return recordsOfLink(&permissionsv1.Link{ResourceUri: facts.On, ParentUri: facts.ParentUri, HoldersOf: &facts.Pass, UpTo: &facts.Role})
+}
+
+// recordsOfLink returns a link, and the role that limits it.
+func recordsOfLink(link *permissionsv1.Link) []planner.Record {
+	record, _ := planner.LinkOf(link)
+	if record.UpTo == "" {
+		return []planner.Record{record}
+	}
+	return []planner.Record{record, {Kind: planner.Role, Name: record.UpTo}}
 }
 
 // recordsOfCause returns the restriction that a cause names. Other obstacles are records that do not exist, and so have no rows.
@@ -222,7 +293,7 @@ func recordsOfSource(principal string, source *accessv1.Source) (all []planner.R
 		all = append(all, planner.Record{Kind: planner.Role, Name: role.Name})
 	}
 	for _, link := range source.Links {
-		all = append(all, planner.Record{Kind: planner.Link, Resource: link.ResourceUri, Name: link.ParentUri})
+		all = append(all, recordsOfLink(link)...)
 	}
 	return all
 }

@@ -149,7 +149,8 @@ func (r *Removal) Deletions(ctx context.Context) (deletions, dependents []*plann
 	return slices.Concat(others, lifts), dependentsOf(others, records.State), nil
 }
 
-// dependentsOf returns the further grants and memberships that go with the deleted groups and roles, although no pattern matches them.
+// dependentsOf returns the further grants, memberships and links that go with the deleted groups and roles, although no pattern matches
+// them.
 func dependentsOf(deletions []*planner.Difference, stored planner.State) (all []*planner.Difference) {
 	isDeleted := map[uuid.UUID]bool{}
 	for _, d := range deletions {
@@ -157,7 +158,7 @@ func dependentsOf(deletions []*planner.Difference, stored planner.State) (all []
 	}
 	for r := range stored.Records {
 		record := ledger.Record{Record: r}
-		if r.Kind != planner.Grant && r.Kind != planner.Membership || isDeleted[record.ID()] {
+		if r.Kind != planner.Grant && r.Kind != planner.Membership && r.Kind != planner.Link || isDeleted[record.ID()] {
 			continue
 		}
 		if slices.ContainsFunc(record.Needs(mapping.Value{}), func(id uuid.UUID) bool { return isDeleted[id] }) {

@@ -27,7 +27,8 @@ const maxTransactions = 1000
 
 func (h Half) weight() int {
 	r := &h.Item.Record
-	weight := max(len(r.Principal)+len(r.Resource)+len(r.Name)+len(h.Item.Value.Content), changeWeight)
+	names := len(r.Principal) + len(r.Resource) + len(r.Name) + len(r.HoldersOf) + len(r.UpTo)
+	weight := max(names+len(h.Item.Value.Content), changeWeight)
 	if role := h.difference().Definition; role != nil {
 		weight += changeWeight + nameWeight*(len(role.Permissions)+len(role.Includes))
 	}

@@ -104,12 +104,17 @@ func remedyFor(culprit Half, err error) Remedy {
 func (b *Batch) alike(culprit Half, err error) (all []*Item) {
 	record := culprit.Item.Record
 	metadata := reason.Metadata(err)
-	missing := metadata["role"] + metadata["permission"] + metadata["group"]
-	if !IsGone(err) || record.IsDefinition() || record.Name != missing {
+	namesMissing := func(r ledger.Record) bool {
+		if r.Kind == planner.Link {
+			return r.UpTo != "" && r.UpTo == metadata["role"] || r.HoldersOf != "" && r.HoldersOf == metadata["permission"]
+		}
+		return r.Name == metadata["role"]+metadata["permission"]+metadata["group"]
+	}
+	if !IsGone(err) || record.IsDefinition() || !namesMissing(record) {
 		return []*Item{culprit.Item}
 	}
 	for _, it := range b.Items {
-		hasSameName := it.Record.Kind == record.Kind && it.Record.IsRole == record.IsRole && it.Record.Name == record.Name
+		hasSameName := it.Record.Kind == record.Kind && it.Record.IsRole == record.IsRole && namesMissing(it.Record)
 		// An addition must not take a pending revocation with it into the rejected lane.
 		hasSameHalf := !it.Pending.IsZero() && it.Pending.Revokes == culprit.Revokes
 		if it == culprit.Item || hasSameName && hasSameHalf && !it.wasRejectedInRound() {

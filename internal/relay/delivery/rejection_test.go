@@ -1,12 +1,16 @@
 package delivery
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/internal/mapping"
+	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/internal/relay/ledger"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -34,6 +38,28 @@ func TestReject(t *testing.T) {
 		}
 		if r.Remedy != c.remedy || alike != c.alike || strings.Contains(r.Message, "change") {
 			t.Errorf("%s: got %+v for %q", c.name, r, alike)
+		}
+	}
+}
+
+func TestRejectLinksWithMissingLimit(t *testing.T) {
+	for missing, want := range map[[2]string]string{{"role", "x"}: "/1/3", {"permission", "p"}: "/1/2", {"role", "/parent"}: "/1"} {
+		var records []*ledger.Dirty
+		for i, limits := range [][2]string{{"p", "x"}, {"p", "y"}, {"", "x"}, {"", ""}} {
+			link := planner.Record{Kind: planner.Link, Resource: fmt.Sprint("/", i+1), Name: "/parent", HoldersOf: limits[0], UpTo: limits[1]}
+			records = append(records, &ledger.Dirty{
+				Record: ledger.Record{Record: link}, Value: mapping.Value{Until: planner.Never}, Pending: ledger.Effect{Adds: true},
+			})
+		}
+		b := NewBatch(&mapping.Mapping{}, records, now)
+		metadata := map[string]string{"transaction": "1", "change": "1", missing[0]: missing[1]}
+		err := reason.Error(codes.NotFound, strings.ToUpper(missing[0])+"_NOT_FOUND", "no", metadata)
+		got := ""
+		for _, it := range b.Reject(b.NextCall(maxCallWeight), err).Alike {
+			got += it.Record.Resource
+		}
+		if got != want {
+			t.Errorf("without %v: got %s, want %s", missing, got, want)
 		}
 	}
 }

@@ -22,6 +22,9 @@ type Record struct{ planner.Record }
 // roleGrant is the stored kind of a grant that names a role instead of a permission.
 const roleGrant = "role_grant"
 
+// limitedLink is the stored kind of a link with limits. A relay that does not know those fails on it, instead of delivering a plain link.
+const limitedLink = "limited_link"
+
 // IsZero reports whether there is no record.
 func (r Record) IsZero() bool { return r == Record{} }
 
@@ -29,6 +32,9 @@ func (r Record) IsZero() bool { return r == Record{} }
 func (r Record) Text() string {
 	if r.IsZero() {
 		return ""
+	}
+	if r.HasLimits() {
+		return strings.Join([]string{limitedLink, "", r.Resource, r.Name, r.HoldersOf, r.UpTo}, "\t")
 	}
 	kind := r.Kind.String()
 	if r.IsRole {
@@ -46,16 +52,31 @@ func ParseRecord(text string) (Record, error) {
 	if text == "" {
 		return Record{}, nil
 	}
+	if strings.HasPrefix(text, limitedLink+"\t") {
+		return parseLimitedLink(text)
+	}
 	fields := strings.SplitN(text, "\t", 4)
 	kind, isKnown := parseKind(fields[0])
 	if !isKnown || len(fields) != 4 {
-		return Record{}, fmt.Errorf("invalid record %q in the mapping's tables", text)
+		return Record{}, errInvalidRecord(text)
 	}
 	r := planner.Record{Kind: kind, IsRole: fields[0] == roleGrant, Principal: fields[1], Resource: fields[2], Name: fields[3]}
 	if r.Principal == "" && (kind == planner.Grant || kind == planner.StoppedOn) {
 		r.Principal = fsm.Everyone
 	}
 	return Record{r}, nil
+}
+
+func parseLimitedLink(text string) (Record, error) {
+	fields := strings.SplitN(text, "\t", 6)
+	if len(fields) != 6 || fields[4]+fields[5] == "" {
+		return Record{}, errInvalidRecord(text)
+	}
+	return Record{planner.Record{Kind: planner.Link, Resource: fields[2], Name: fields[3], HoldersOf: fields[4], UpTo: fields[5]}}, nil
+}
+
+func errInvalidRecord(text string) error {
+	return fmt.Errorf("invalid record %q in the mapping's tables", text)
 }
 
 func parseKind(name string) (_ planner.Kind, isKnown bool) {
@@ -88,6 +109,8 @@ func (r Record) Needs(v mapping.Value) (all uuid.UUIDs) {
 	switch {
 	case r.IsRole:
 		roles = []string{r.Name}
+	case r.UpTo != "":
+		roles = []string{r.UpTo}
 	case r.Kind == planner.Membership:
 		groups = append(groups, r.Name)
 	case r.Kind == planner.Role:

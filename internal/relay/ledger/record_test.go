@@ -47,7 +47,14 @@ func sampleMapping(t *testing.T) *mapping.Mapping {
 // Installed ledgers have these texts and IDs.
 func TestStoredForm(t *testing.T) {
 	public := Record{planner.Record{Kind: planner.Grant, Principal: fsm.Everyone, Resource: "/a", Name: "re\tad"}}
+	limited := func(pass, role string) Record {
+		return Record{planner.Record{Kind: planner.Link, Resource: "/a", Name: "/b", HoldersOf: pass, UpTo: role}}
+	}
 	for record, text := range map[Record]string{
+		limited("pass", ""):       "limited_link\t\t/a\t/b\tpass\t",
+		limited("", "viewer"):     "limited_link\t\t/a\t/b\t\tviewer",
+		limited("pass", "viewer"): "limited_link\t\t/a\t/b\tpass\tviewer",
+
 		{}:     "",
 		grant:  "role_grant\tuser:1\t/ws/1\tviewer",
 		public: "grant\t\t/a\tre\tad",
@@ -61,7 +68,7 @@ func TestStoredForm(t *testing.T) {
 	if got := RowID("members", `["1"]`).String(); got != "2c1a4b09-f68d-68c7-ea5b-1d492c925eee" {
 		t.Errorf("got the row ID %s", got)
 	}
-	for _, text := range []string{"grant", "unknown\t\t\t"} {
+	for _, text := range []string{"grant", "unknown\t\t\t", "limited_link\t\t/a\t/b", "limited_link\t\t/a\t/b\t\t"} {
 		if _, err := ParseRecord(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

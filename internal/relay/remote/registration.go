@@ -114,8 +114,11 @@ func (p *Project) ReadHistory(ctx context.Context, name string, known *Registrat
 	})
 }
 
-// RequireRegistrable fails if remit would reject a mapping's record. It changes nothing.
+// RequireRegistrable fails if remit would reject a mapping's record, or all its limited links. It changes nothing.
 func (p *Project) RequireRegistrable(ctx context.Context, m *mapping.Mapping) error {
+	if err := p.requireLimitedLinks(ctx, m); err != nil {
+		return err
+	}
 	names, err := p.Mappings(ctx)
 	if err != nil {
 		return err

@@ -81,7 +81,7 @@ func (d *Database) RecordsOf(ctx context.Context, source string) (all []ledger.R
 	return all, err
 }
 
-// RecordsNaming returns the ledger's grants and roles that give some roles or permissions, with their expiries. A role
+// RecordsNaming returns the ledger's grants, links and roles that name some roles or permissions, with their expiries. A role
 // with a pattern counts for every permission.
 func (d *Database) RecordsNaming(ctx context.Context, definitions []planner.Record) (map[planner.Record]planner.Expiry, error) {
 	byKind := map[planner.Kind][]string{}
@@ -97,6 +97,7 @@ func (d *Database) RecordsNaming(ctx context.Context, definitions []planner.Reco
 		WHERE CASE split_part(record, chr(9), 1)
 			WHEN 'role_grant' THEN split_part(record, chr(9), 4) = ANY ($1)
 			WHEN 'grant' THEN split_part(record, chr(9), 4) = ANY ($2)
+			WHEN 'limited_link' THEN split_part(record, chr(9), 6) = ANY ($1) OR split_part(record, chr(9), 5) = ANY ($2)
 			WHEN 'role' THEN EXISTS (SELECT FROM unnest($1::text[] || $2::text[]) name WHERE strpos(content, to_json(name)::text) > 0)
 				OR cardinality($2) > 0 AND strpos(content, $3) > 0
 			END`, byKind[planner.Role], byKind[planner.Permission], strings.Trim(asJSON(mapping.PatternMark), `"`))
