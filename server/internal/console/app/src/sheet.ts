@@ -1,6 +1,6 @@
 // Tables for spreadsheets. In a CSV file they take 00123 for a number, 3/4 for a date, and =1+1 for a formula. In these
 // files each cell is text, whatever it looks like.
-import { strToU8, zipSync } from 'fflate';
+import { zip } from './zip';
 
 /** A Cell is a text, or a list of names, each on its own line: no name has a line break. */
 export type Cell = string | string[];
@@ -60,7 +60,7 @@ const heightOf = (row: string[]) =>
   );
 
 /** sheet is a table as an .xlsx file. It has 26 columns at most. */
-export function sheet(rows: Cell[][]): Uint8Array<ArrayBuffer> {
+export function sheet(rows: Cell[][]): Promise<Uint8Array<ArrayBuffer>> {
   const texts = new Map<string, number>();
   const cell = (text: string, row: number, column: number) => {
     if (!text) return '';
@@ -100,5 +100,5 @@ export function sheet(rows: Cell[][]): Uint8Array<ArrayBuffer> {
     'xl/styles.xml': `<styleSheet xmlns="${main}"><fonts count="1"><font><sz val="11"/><name val="Calibri"/></font></fonts><fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills><borders count="1"><border><left/><right/><top/><bottom/><diagonal/></border></borders><cellStyleXfs count="1"><xf ${plain}/></cellStyleXfs><cellXfs count="2"><xf ${plain} xfId="0"/><xf ${plain.replace('0', '49')} xfId="0" applyNumberFormat="1" applyAlignment="1"><alignment vertical="top" wrapText="1"/></xf></cellXfs><cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>`,
   };
   const xml = '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n';
-  return zipSync(Object.fromEntries(Object.entries(parts).map(([name, text]) => [name, strToU8(xml + text)])));
+  return zip(Object.entries(parts).map(([name, text]) => [name, xml + text]));
 }

@@ -92,7 +92,10 @@ export function Proof({ offboarding }: { offboarding: Offboarding }) {
         <Fact label="Verified at" value={`${fullTime(data.time)}, in ${count(data.project_names.length, 'project')}`} />
         <Fact label="Revision token" value={<code>{data.token}</code>} />
       </dl>
-      <Button label="Download report" onClick={() => download(fileName, sheetType, reportOf(offboarding, data))} />
+      <Button
+        label="Download report"
+        onClick={async () => download(fileName, sheetType, await reportOf(offboarding, data))}
+      />
     </section>
   );
 }

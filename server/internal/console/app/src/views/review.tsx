@@ -423,7 +423,7 @@ function Decisions({ about, scope, review, onChange, begin, read }: DecisionsPro
   /** signatureAt puts the removals and the signature in one transaction, which requires that the list of a token is current. */
   const signatureAt = async (token: string): Promise<Signature> => {
     const time = new Date().toISOString();
-    const report = reportOf(token, time);
+    const report = await reportOf(token, time);
     // The history keeps the fingerprint of the report, so that nobody can change the report unseen.
     const signature = { report_sha256: await fingerprintOf(report), kept: accesses.length - removed.length };
     const changes = [
