@@ -88,6 +88,7 @@ export interface Change {
     | 'PROVIDER_GROUP'
     | 'PROVIDER_MEMBERSHIP'
     | 'LINK'
+    | 'LIMITED_LINK'
     | 'DISPLAY_NAME'
     | 'RESOURCE_STOP'
     | 'RESOURCE_TYPES'
@@ -115,6 +116,8 @@ export interface HistoryRecord extends End {
   description: string;
   review: Review | null;
   parent_uri?: string | null;
+  holders_of?: Named | null;
+  up_to?: Named | null;
   requirements?: { id: string; name: string; on: string }[];
   reserved?: boolean | null;
   tenant_grantable?: boolean | null;
@@ -148,15 +151,21 @@ export interface Source extends End {
 }
 
 /** A ResourceLink makes a resource inherit from a parent. In a chain, a redacted one is empty. */
-export interface ResourceLink {
+export interface ResourceLink extends End {
   resource_uri: string;
   parent_uri: string;
+  /** The pass: the link works only for those who have this permission on its child. */
+  holders_of?: string | null;
+  /** The role whose permissions the link passes on at most. */
+  up_to?: string | null;
 }
 
 export interface ResourceDescription {
   resource_uri: string;
   display_name: string;
+  /** Only the parents of permanent links without limits. */
   parent_uris: string[];
+  limited_links?: ResourceLink[];
   closed: boolean;
 }
 
@@ -294,7 +303,8 @@ export interface Denial {
     | 'STOPPED'
     | 'CONDITION_NOT_MET'
     | 'REQUIREMENT_NOT_MET'
-    | 'STOPPED_ON_RESOURCE';
+    | 'STOPPED_ON_RESOURCE'
+    | 'LINK_LIMITED';
   similar_permissions: string[];
   similar_principals: string[];
   held_on: string[];
@@ -311,6 +321,8 @@ export interface Denial {
   stop?: ResourceStop | null;
   /** A grant that would give it, but for a stop or a requirement. */
   blocked?: Source | null;
+  /** The link whose limit blocks a grant. Each part is missing if the caller cannot read it. */
+  blocking_link?: { link: ResourceLink; pass_missing: boolean; source?: Source | null } | null;
   chain_ends?: ChainEnd[];
   cause?: DenialCause | null;
 }
@@ -327,6 +339,9 @@ export interface DenialCause {
     permission: string;
     resource_uri: string;
     required_by: string;
+    /** The pass that the principal lacks, and where. */
+    pass?: string;
+    on: string;
     stop?: ResourceStop | null;
     event?: Event | null;
   };
@@ -496,7 +511,7 @@ export interface ApiKey extends End {
 
 export type KeyState = `KEY_STATE_${'VALID' | 'STOPPED' | 'UNVERIFIED' | 'EXPIRED' | 'INVALIDATED'}`;
 
-/** An Ending is a part of a grant, a membership or a key that ends by itself. */
+/** An Ending is a part of a grant, a membership, a link or a key that ends by itself. */
 export interface Ending {
   until: string;
   principal_id: string;
@@ -505,6 +520,7 @@ export interface Ending {
   role: Named | null;
   group: string;
   key_name: string;
+  link?: ResourceLink | null;
 }
 
 export interface Identity {

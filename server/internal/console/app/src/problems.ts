@@ -9,7 +9,9 @@ export function messageOf(error: Error): string {
     case 'SECRET_SHOWN_ONCE':
       return 'The key was created, but the response with its secret was lost. Invalidate it on API keys, and create another.';
     case 'LINK_NOT_FOUND':
-      return `${inText(resource)} is no longer linked to ${inText(parent)}. Cancel, review its current parents, and try again.`;
+      return `${inText(resource)} is no longer linked to ${inText(parent)} in this way. Cancel, review its current links, and try again.`;
+    case 'LINK_LIMITED':
+      return 'A link to the previous parent has limits or an expiry by now. Cancel, review the current links, and try again.';
     case 'RESOURCE_LINKED':
       return `There are links on or below ${inText(resource)}, so grants cannot be moved by path. Choose Move beside a linked parent instead, or unlink first.`;
   }

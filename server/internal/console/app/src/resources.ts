@@ -1,7 +1,8 @@
 // What remit stores about a resource besides its grants: its display name and its links.
 import type { Api, Values } from './api';
+import { inOrder } from './links';
 import type { ResourceDescription, ResourceLink } from './messages';
-import { listOf, useRead, type ReadPage } from './reading';
+import { useRead, type ReadPage } from './reading';
 import { unlessDenied } from './scopes';
 import { useSession } from './session';
 
@@ -25,9 +26,23 @@ export function useResource(uri: string) {
   );
 }
 
+interface LinkPage {
+  links: ResourceLink[];
+  limited_links?: ResourceLink[];
+  pagination: { next_cursor: string } | null;
+  token: string;
+}
+
+/** readLinkPage returns the links of one page together, with or without limits. */
+export async function readLinkPage(api: Api, values: Values, signal?: AbortSignal) {
+  const page = await api.get<LinkPage>('/access-service/v1/links', values, signal);
+  const items = inOrder([...page.links, ...(page.limited_links ?? [])]);
+  return { items, next: page.pagination?.next_cursor ?? '', token: page.token };
+}
+
 /** linksOf lists the stored links of a resource. */
 export function linksOf(api: Api, project: string, uri: string, values: Values): ReadPage<ResourceLink> {
   if (!isLinkable(uri)) return async () => ({ items: [], next: '' });
-  const asked = { project_name: project, resource_uri: uri, ...values };
-  return unlessDenied(listOf<ResourceLink>(api, '/access-service/v1/links', 'links', asked));
+  const asked = { project_name: project, resource_uri: uri, limit: 50, ...values };
+  return unlessDenied((cursor, signal) => readLinkPage(api, { ...asked, cursor }, signal));
 }

@@ -2,12 +2,14 @@
 import { ClipboardCheck, Clock, Layers, Minus, Pencil, Plus, Undo2, type IconNode } from 'lucide';
 import { Fragment, type ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
+import { hasLimits, isSameLink, linkIn } from '../links';
 import type { Cause, Change, Event, Named, ResourceTypes } from '../messages';
 import { requirementText } from '../rules';
 import { useSession } from '../session';
 import { count, number, spelledOut } from '../words';
 import { Icon } from './icon';
 import { KeyName } from './keys';
+import { Limits } from './links';
 import {
   BoldName,
   If,
@@ -59,6 +61,7 @@ const kinds: Record<Change['type'], string> = {
   PROVIDER_GROUP: 'group',
   PROVIDER_MEMBERSHIP: 'membership',
   LINK: 'link',
+  LIMITED_LINK: 'link',
   DISPLAY_NAME: 'display name',
   RESOURCE_STOP: 'stop',
   RESOURCE_TYPES: 'type declaration',
@@ -161,7 +164,7 @@ export function What({ change, hasEnded }: { change: Change; hasEnded: boolean }
 export const hasEndedByItself = (event: Event, { action, record }: Change) =>
   event.call
     ? event.call === 'EndAccess'
-    : ['REVOKED', 'INVALIDATED'].includes(action) &&
+    : ['REVOKED', 'INVALIDATED', 'UNLINKED'].includes(action) &&
       !!record?.until &&
       Date.parse(record.until) <= Date.parse(event.time);
 
@@ -237,32 +240,62 @@ function Settings({ change }: { change: Change }) {
   return <>{change.action !== 'DELETED' && [only('−', from, to), only('+', to, from)]}</>;
 }
 
-/** withMoves merges the two changes of each move, an unlink and then a link of one resource, into one update. */
+export const isOfLink = (type: Change['type']) => type === 'LINK' || type === 'LIMITED_LINK';
+
+/** withMoves merges the two changes of each move or change of limits, an unlink and then a link of one resource, into one update. */
 function withMoves(event: Event): Event {
   const changes: Change[] = [];
   for (const change of event.changes) {
     const last = changes.at(-1);
     const isSame = last?.resource_uri === change.resource_uri && last.project_name === change.project_name;
-    if (isSame && last.action === 'UNLINKED' && !last.cause && change.action === 'LINKED')
-      changes[changes.length - 1] = { ...change, action: 'UPDATED', before: last.record };
-    else changes.push(change);
+    if (isSame && last.action === 'UNLINKED' && !last.cause && change.action === 'LINKED') {
+      const type = last.type === 'LIMITED_LINK' ? last.type : change.type;
+      changes[changes.length - 1] = { ...change, type, action: 'UPDATED', before: last.record };
+    } else {
+      changes.push(change);
+    }
   }
   return { ...event, changes };
 }
 
-function linked({ action, resource_uri: uri, project_name: project, record, before }: Change): ComponentChildren {
-  const [child, parent, previous] = [uri, record?.parent_uri, before?.parent_uri].map((one) =>
+function linked(change: Change, hasEnded: boolean): ComponentChildren {
+  const { action, resource_uri: uri, project_name: project, record, before } = change;
+  const link = linkIn(uri, record);
+  const previous = linkIn(uri, before);
+  const [child, parent, previousParent] = [uri, link.parent_uri, previous.parent_uri].map((one) =>
     one ? <NamedResource uri={one} project={project} /> : 'a resource',
   );
-  if (action === 'UPDATED')
+  const limits = <Limits link={link} />;
+  const subject = (
+    <>
+      the link from {child} to {parent}
+      <Limits link={{ ...link, until: undefined }} />
+    </>
+  );
+  if (hasEnded) return <>Expired: {subject}</>;
+  if (action !== 'UPDATED')
     return (
       <>
-        Moved {child} from {previous} to {parent}
+        {capitalized(action)} {child} {action === 'LINKED' ? 'to' : 'from'} {parent}
+        {limits}
+      </>
+    );
+  const newExpiry = isSameLink(link, previous) && moved(change, subject);
+  if (newExpiry) return newExpiry;
+  if (link.parent_uri && link.parent_uri === previous.parent_uri)
+    return (
+      <>
+        {!hasLimits(link) ? 'Removed the limits of' : hasLimits(previous) ? 'Changed the limits of' : 'Limited'} the
+        link from {child} to {parent}
+        {limits}
+        {(hasLimits(previous) || previous.until) && [', previously', <Limits link={previous} />]}
       </>
     );
   return (
     <>
-      {capitalized(action)} {child} {action === 'LINKED' ? 'to' : 'from'} {parent}
+      Moved {child} from {previousParent}
+      <Limits link={previous} /> to {parent}
+      {limits}
     </>
   );
 }
@@ -345,7 +378,7 @@ function held({ action, id, record }: Change): string | undefined {
 
 function deed(change: Change, hasEnded: boolean): ComponentChildren {
   const { record, before } = change;
-  if (change.type === 'LINK') return linked(change);
+  if (isOfLink(change.type)) return linked(change, hasEnded);
   if (change.type === 'NODE') return ofNode(change);
   if (change.type === 'DISPLAY_NAME' || change.type === 'PRINCIPAL_NAME') return named(change);
   if (change.type === 'RESOURCE_TYPES') return typed(change);
@@ -580,6 +613,7 @@ const shownRevisions = 5;
 
 const summaryVerbs: Partial<Record<Change['type'], Verbs>> = {
   LINK: { LINKED: 'added', UNLINKED: 'removed', UPDATED: 'moved' },
+  LIMITED_LINK: { LINKED: 'added', UNLINKED: 'removed', UPDATED: 'changed' },
   RESOURCE_STOP: { STOPPED: 'placed', STARTED: 'lifted', UPDATED: 'kept by a mapping' },
   PRINCIPAL: { UPDATED: 'kept stopped by a mapping' },
   RESOURCE: { UPDATED: 'kept closed by a mapping' },

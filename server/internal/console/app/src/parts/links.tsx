@@ -1,16 +1,51 @@
-// Access that comes through links: the chain that leads to a grant, and the notice that grants are redacted.
+// Access that comes through links: their limits, the chain that leads to a grant, and the notice that grants are redacted.
+import { hasLimits } from '../links';
 import type { ResourceLink, Source } from '../messages';
 import { count } from '../words';
-import { NamedResource, Resource } from './names';
+import { Expires, Listed, NamedResource, PermissionName, Resource, RoleName, Until } from './names';
 
 /** isLinked says whether a grant applies through links. Then its path says nothing about where it applies. */
 export const isLinked = (source: Pick<Source, 'links'>) => !!source.links?.length;
+
+/** isLimited says whether a grant applies through a link with a pass or a role. */
+export const isLimited = (source: Pick<Source, 'links'>) => !!source.links?.some(hasLimits);
+
+const limitsOf = ({ holders_of: pass, up_to: role }: ResourceLink) => [
+  ...(pass != null ? [['for holders of ', <PermissionName name={pass} />]] : []),
+  ...(role != null ? [['up to ', <RoleName name={role} />]] : []),
+];
+
+/** Limits follows the ends of a link in a sentence, with its limits and its expiry. It is empty for a plain link. */
+export function Limits({ link }: { link: ResourceLink }) {
+  const parts = [...limitsOf(link), ...(link.until ? [<Until at={link.until} />] : [])];
+  return parts.length === 0 ? null : (
+    <>
+      {' ('}
+      <Listed>{parts}</Listed>)
+    </>
+  );
+}
+
+/** LimitTags is the same for lists. */
+export const LimitTags = ({ link }: { link: ResourceLink }) => (
+  <span class="link-limits">
+    {limitsOf(link).map((limit) => (
+      <span class="tag">{limit}</span>
+    ))}
+    <Expires at={link.until} />
+  </span>
+);
+
+export const Ineffective = () => (
+  <p class="warning">This resource is closed, so its links to parents have no effect until you restore inheritance.</p>
+);
 
 /** Edge shows one link. It is empty if the caller can read neither end. */
 export const Edge = ({ link }: { link: ResourceLink }) =>
   link.resource_uri ? (
     <>
       <Resource uri={link.resource_uri} /> → <NamedResource uri={link.parent_uri} />
+      <Limits link={link} />
     </>
   ) : (
     <>(redacted)</>

@@ -1,5 +1,6 @@
 // The accesses that a review decides about, and how its report words them.
 import { everyone } from '../everyone';
+import { expiryOf, limitsText } from '../links';
 import type { Holder, Named, ResourceStop, Source } from '../messages';
 import { endsOf, lastUseOf, newestOf, pathOf, type Described } from '../parts/access';
 import { isLinked } from '../parts/links';
@@ -20,7 +21,7 @@ export interface Access {
 /** linksIn words the chain of a source, one line for each link. */
 const linksIn = ({ links = [], more_links: isCut }: Source) => [
   ...links.map((link) =>
-    link.resource_uri ? `${inText(link.resource_uri)} → ${inText(link.parent_uri)}` : '(redacted)',
+    link.resource_uri ? `${inText(link.resource_uri)} → ${inText(link.parent_uri)}${limitsText(link)}` : '(redacted)',
   ),
   ...(isCut ? ['(more links)'] : []),
 ];
@@ -33,11 +34,13 @@ export function accessesOf(holders: Holder[]): Access[] {
       const id = [principal, ...source.groups, source.resource_uri].join('\n');
       const linked = all.get(id)?.linked ?? new Map<string, Source>();
       if (isLinked(source)) linked.set(linksIn(source)[0]!, source);
+      // Of several routes to one grant, the one that lasts longest says when the access expires.
+      const other = all.get(id)?.source;
       all.set(id, {
         id,
         end: [principal, source.groups[0] ?? source.resource_uri].join('\n'),
         principal,
-        source,
+        source: other && expiryOf(other) > expiryOf(source) ? other : source,
         linked,
         isStopped: !!stopped,
       });
@@ -49,7 +52,7 @@ export function accessesOf(holders: Holder[]): Access[] {
 /** contentOf is all that a decision on an access is about: what it gives, until when, through which links, and whether it is stopped. */
 function contentOf({ source, linked, isStopped }: Access): string {
   const given = [...source.roles, ...source.permissions].map((one) => [one.id, roleText(one), one.until].join('\n'));
-  return JSON.stringify([given.sort(), source.until ?? '', [...linked.keys()].sort(), isStopped]);
+  return JSON.stringify([given.sort(), source.until ?? '', [...linked.values()].flatMap(linksIn).sort(), isStopped]);
 }
 
 /** compareAccesses returns how a list has changed. */

@@ -3,14 +3,15 @@ import { useState } from 'preact/hooks';
 import type { Api } from '../api';
 import { everyone } from '../everyone';
 import { copying, isRule } from '../keeping';
-import type { Holder, Source } from '../messages';
+import { expiryOf } from '../links';
+import type { Holder, Named, Source } from '../messages';
 import { Given, Stopped } from '../parts/access';
 import { readStored, storedGrants } from '../parts/closed';
 import { ChangeDialog, Preview } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Checkbox } from '../parts/fields';
 import { Sensitive, useSensitive } from '../parts/grant';
-import { Redacted, isLinked } from '../parts/links';
+import { Redacted, isLimited, isLinked } from '../parts/links';
 import { NamedResource, Names, Principal, Resource, withNames } from '../parts/names';
 import { Failure, Paged, Warning } from '../parts/states';
 import { apply } from '../parts/taking';
@@ -38,15 +39,24 @@ const outside = (holder: Holder, uri: string) =>
 const placeOf = (source: Source, closed: string) =>
   isLinked(source) ? closed : [closed, ...source.resource_uri.split('/').slice(closed.split('/').length)].join('/');
 
+/** copyable returns those of them that a grant can replace. A copy would have none of the limits of a link. */
+const copyable = (holder: Holder, uri: string) => outside(holder, uri).filter((source) => !isLimited(source));
+
+/** endOf returns when a role or permission of a source expires: with its grant, or with a link before that. */
+function endOf(part: Named, source: Source): string {
+  const ends = isLinked(source) ? [part, source, ...source.links!] : [part];
+  return ends.sort((a, b) => expiryOf(a) - expiryOf(b))[0]!.until ?? '';
+}
+
 /** kept grants there what a source gives, each part until the end that it has. */
-const kept = (principal: string, { roles, permissions }: Source, place: string) =>
-  [...new Set([...roles, ...permissions].map((one) => one.until ?? ''))].map((until) => {
-    const ids = (all: typeof roles) => all.filter((one) => (one.until ?? '') === until).map((one) => one.id);
+const kept = (principal: string, source: Source, place: string) =>
+  [...new Set([...source.roles, ...source.permissions].map((one) => endOf(one, source)))].map((until) => {
+    const ids = (all: Named[]) => all.filter((one) => endOf(one, source) === until).map((one) => one.id);
     const grant = {
       user_id: principal,
       resource_uri: place,
-      roles: ids(roles),
-      permissions: ids(permissions),
+      roles: ids(source.roles),
+      permissions: ids(source.permissions),
     };
     return { grant, ...(until && { until }) };
   });
@@ -67,13 +77,12 @@ async function readKept(api: Api, project: string, principals: string[], uri: st
     };
     const { all } = await readAll(storedGrants(api, 'resources', asked));
     const isOwn = (source: Source) => source.groups.length === 0 && !!source.everyone === (principal === everyone);
-    const sources = await withoutRules(principal, all.flatMap((holder) => outside(holder, uri)).filter(isOwn));
+    const sources = await withoutRules(principal, all.flatMap((holder) => copyable(holder, uri)).filter(isOwn));
     for (const source of sources) await checkStops(principal, source);
     grants.push(...sources.flatMap((source) => kept(principal, source, placeOf(source, uri))));
   }
   // Several parents can give the same role. The copy that lasts longest comes last, so that its expiry wins.
-  const expiry = ({ until }: Grant) => (until ? Date.parse(until) : Number.MAX_SAFE_INTEGER);
-  grants.sort((a, b) => expiry(a) - expiry(b));
+  grants.sort((a, b) => expiryOf(a) - expiryOf(b));
   await checkGains([{ close_resource: { resource_uri: uri } }, ...grants]);
   return grants;
 }
@@ -167,7 +176,8 @@ function Unaffected({ uri }: { uri: string }) {
 const GrantedOn = ({ source }: { source: Source }) => (
   <small>
     <Given source={source} /> on <NamedResource uri={source.resource_uri} />
-    {isLinked(source) && ', through a link'}{' '}
+    {isLinked(source) && ', through a link'}
+    {isLimited(source) && ' with limits'}{' '}
   </small>
 );
 
@@ -187,7 +197,7 @@ export function CloseResource({ uri, onClose }: Props) {
       const inherited = page.holders.filter((holder) => outside(holder, uri).length > 0);
       const items = inherited.map(async (holder) => ({
         ...holder,
-        isKeepable: (await withoutRules(holder.principal_id, outside(holder, uri))).length > 0,
+        isKeepable: (await withoutRules(holder.principal_id, copyable(holder, uri))).length > 0,
       }));
       return { items: await Promise.all(items), next: page.pagination?.next_cursor ?? '' };
     },
@@ -232,6 +242,12 @@ export function CloseResource({ uri, onClose }: Props) {
         of resources below it still apply. Select the principals that keep their access, and their grants are copied
         here.
       </p>
+      {holders.data?.some((holder) => outside(holder, uri).some(isLimited)) && (
+        <p class="warning">
+          Access through a link with limits is not copied, because a copy would have no limits. Grant what should remain
+          here instead.
+        </p>
+      )}
       {isRedacted && <Redacted>They cannot be copied, so their principals may lose access.</Redacted>}
       <Paged pages={holders} empty={!isRedacted && <p class="muted">No grants are inherited here.</p>}>
         {() => (

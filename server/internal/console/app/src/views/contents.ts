@@ -1,19 +1,23 @@
 // What the roles in a review give. A list of holders only names them, so it stays the same when a role is edited.
 import { Problem, isNotFound, rolePath, type Api } from '../api';
 import { lacking, newest } from '../editing';
-import type { Holder, Role } from '../messages';
+import type { Holder, Role, Source } from '../messages';
 import { inText } from '../words';
 import { roleText } from './accesses';
 
-/** RoleContents are roles by ID, each with its permissions and their conditions. A role that cannot be read is missing. */
+/** RoleContents are roles by the keys of rolesIn, each with its permissions and their conditions. A role that cannot be read is missing. */
 export type RoleContents = Map<string, { name: string; gives: string[] }>;
 
 /** Browsers queue further requests, which would use up their timeouts. */
 const parallelReads = 6;
 
-const roleIdsOf = (holders: Holder[]) => [
-  ...new Set(holders.flatMap(({ sources }) => sources.flatMap(({ roles }) => roles.map(({ id }) => id)))),
+/** rolesIn returns the roles on which a source depends: the IDs of those granted, and the names of those that limit its links. */
+export const rolesIn = ({ roles, links = [] }: Source) => [
+  ...roles.map(({ id }) => id),
+  ...links.flatMap((link) => link.up_to ?? []),
 ];
+
+const rolesOf = (holders: Holder[]) => [...new Set(holders.flatMap(({ sources }) => sources.flatMap(rolesIn)))];
 
 /** readRoleContents must follow the read of the list, so that a precondition with the list's token covers any later edit. */
 export async function readRoleContents(api: Api, project: string, holders: Holder[], signal?: AbortSignal) {
@@ -30,7 +34,7 @@ export async function readRoleContents(api: Api, project: string, holders: Holde
   }
 
   const contents: RoleContents = new Map();
-  const pending = roleIdsOf(holders);
+  const pending = rolesOf(holders);
   const work = async () => {
     while (pending.length > 0) {
       const id = pending.pop()!;
@@ -46,7 +50,7 @@ export async function readRoleContents(api: Api, project: string, holders: Holde
   return contents;
 }
 
-/** editedRoles says, by ID, how the roles that both reads have differ. */
+/** editedRoles says, by their keys, how the roles that both reads have differ. */
 export function editedRoles(before: RoleContents, after: RoleContents): Map<string, string> {
   const edits = new Map<string, string>();
   const phrase = (verb: string, names: string[]) => (names.length > 0 ? [`${verb} ${names.join(', ')}`] : []);

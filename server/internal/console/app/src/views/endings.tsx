@@ -1,15 +1,17 @@
 // What ends by itself soon, and a way to let it go on or to end it now.
-import { KeyRound } from 'lucide';
+import { KeyRound, Link2 } from 'lucide';
 import { useState } from 'preact/hooks';
 import type { Api } from '../api';
 import { newest, retryConflicts, unchangedSince } from '../editing';
-import type { Ending } from '../messages';
+import { limitsText, linkKey } from '../links';
+import type { Ending, ResourceLink } from '../messages';
 import { RevokeDialog, type Granted } from '../parts/access';
 import { Button, RowButton } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { Sensitive, useSensitive } from '../parts/grant';
 import { Entity } from '../parts/icon';
 import { Table } from '../parts/layout';
+import { Edge } from '../parts/links';
 import {
   Link,
   Moment,
@@ -25,11 +27,12 @@ import { ShowMore, Unread } from '../parts/states';
 import { apply } from '../parts/taking';
 import { UntilField, aWeekAfter } from '../parts/until';
 import { listOf, readAll, usePages, useRead, type Pages, type ReadPage } from '../reading';
-import { unlessDenied } from '../scopes';
+import { isInReach, unlessDenied } from '../scopes';
 import { useSession } from '../session';
 import { number } from '../words';
 import { RemoveMember } from './groups';
 import { InvalidateKey } from './keys';
+import { LinkResource, UnlinkResource } from './linking';
 
 type Found = Ending & { project: string };
 
@@ -63,10 +66,12 @@ function useEndings(): Pages<Found> {
 }
 
 const keyOf = (one: Ending) =>
-  [one.principal_id, one.group, one.resource_uri, one.role?.id, one.permission?.id].join('\n');
+  one.link
+    ? linkKey(one.link)
+    : [one.principal_id, one.group, one.resource_uri, one.role?.id, one.permission?.id].join('\n');
 
 export function Endings() {
-  const { can } = useSession();
+  const { tenants, can } = useSession();
   const endings = useEndings();
   const [isLong, setLong] = useState(false);
   const [dialog, setDialog] = useState<{ extend: Found } | { end: Found }>();
@@ -75,7 +80,10 @@ export function Endings() {
   const failure = <Unread what="what expires in the next 7 days" error={endings.error} />;
   // The dialog stays until it is closed, also if what it is about ends meanwhile.
   if (all.length === 0 && !dialog) return failure;
-  const mayExtend = (one: Found) => !one.key_name && can(one.group ? 'group.update' : 'principal.assignment.create');
+  const isLinkInReach = ({ link }: Found) =>
+    !link || (isInReach(tenants, link.resource_uri) && isInReach(tenants, link.parent_uri));
+  const mayExtend = (one: Found) =>
+    !one.key_name && isLinkInReach(one) && can(one.group ? 'group.update' : 'principal.assignment.create');
   const mayEnd = (one: Found) =>
     can(one.key_name ? 'apiKeys.invalidate' : one.group ? 'group.update' : 'principal.assignment.delete');
   return (
@@ -91,6 +99,10 @@ export function Endings() {
             one.key_name ? (
               <Entity icon={KeyRound}>
                 <Name>{one.key_name}</Name>
+              </Entity>
+            ) : one.link ? (
+              <Entity icon={Link2}>
+                <span>Link</span>
               </Entity>
             ) : (
               <PrincipalEntry id={one.principal_id} />
@@ -112,19 +124,27 @@ export function Endings() {
       )}
       {endings.more && <p class="muted">These are the first. More expire in the next 7 days.</p>}
       {(isLong || all.length <= shownFirst) && <ShowMore pages={endings} class="more" />}
-      {dialog && 'extend' in dialog && <Extend one={dialog.extend} onClose={close} />}
+      {dialog &&
+        'extend' in dialog &&
+        (dialog.extend.link ? (
+          <ExtendLink link={{ ...dialog.extend.link, until: dialog.extend.until }} onClose={close} />
+        ) : (
+          <Extend one={dialog.extend} onClose={close} />
+        ))}
       {dialog && 'end' in dialog && <EndNow one={dialog.end} onClose={close} />}
     </section>
   );
 }
 
 /** nameOf says what ends, without markup. */
-const nameOf = (one: Found) =>
-  one.key_name
-    ? `key ${one.key_name}`
-    : `${one.principal_id}, ${one.group || `${(one.role ?? one.permission)?.name} on ${one.resource_uri}`}`;
+function nameOf(one: Found): string {
+  if (one.key_name) return `key ${one.key_name}`;
+  if (one.link) return `link from ${one.link.resource_uri} to ${one.link.parent_uri}${limitsText(one.link)}`;
+  return `${one.principal_id}, ${one.group || `${(one.role ?? one.permission)?.name} on ${one.resource_uri}`}`;
+}
 
 function Has({ one }: { one: Found }) {
+  if (one.link) return <Edge link={{ ...one.link, until: undefined }} />;
   if (one.key_name)
     return (
       <Link to="keys" class="name">
@@ -206,7 +226,12 @@ function Extend({ one, onClose }: { one: Found; onClose: () => void }) {
   );
 }
 
+const ExtendLink = ({ link, onClose }: { link: ResourceLink; onClose: () => void }) => (
+  <LinkResource uri={link.resource_uri} previous={link} onClose={onClose} />
+);
+
 function EndNow({ one, onClose }: { one: Found; onClose: () => void }) {
+  if (one.link) return <UnlinkResource link={{ ...one.link, until: one.until }} onClose={onClose} />;
   if (one.key_name) {
     const id = one.principal_id.replace(/^key:/, '');
     return <InvalidateKey project={one.project} id={id} name={one.key_name} onClose={onClose} />;

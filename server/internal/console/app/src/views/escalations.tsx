@@ -1,8 +1,9 @@
 // Who was given something dangerous, and who could give it.
 import { ShieldCheck } from 'lucide';
+import { isSameLink, linkIn, parentLinksOf } from '../links';
 import type { Change, Event } from '../messages';
 import { Stopped, readGrant } from '../parts/access';
-import { Events } from '../parts/events';
+import { Events, isOfLink } from '../parts/events';
 import { KeyName, readAdmins } from '../parts/keys';
 import { Head } from '../parts/layout';
 import { Link } from '../parts/names';
@@ -69,7 +70,7 @@ const isRoutine = ({ changes }: Event) =>
   changes
     .filter((change) => change.escalation)
     .every(({ type, principal_id: who, resource_uri: uri, record }) =>
-      type === 'LINK'
+      isOfLink(type)
         ? !!tenantOf(uri) && tenantOf(uri) === tenantOf(record?.parent_uri)
         : type === 'RESOURCE_STOP' && who !== everyone,
     );
@@ -78,7 +79,7 @@ const Escalations = ({ events }: { events: Event[] }) => (
   <Events
     events={events.map((event) => ({ ...event, changes: event.changes.filter((change) => change.escalation) }))}
     note={(change) =>
-      change.type === 'LINK' ? (
+      isOfLink(change.type) ? (
         <StillLinked change={change} />
       ) : (
         ['GRANT', 'MEMBERSHIP'].includes(change.type) && <Still change={change} />
@@ -110,11 +111,11 @@ function StillLinked({ change: { project_name: project, resource_uri: uri, recor
   const resource = useRead(`still linked ${project} ${uri}`, (signal) => describe(api, project, [uri], signal))
     .data?.[0];
   if (!resource) return null;
-  return resource.parent_uris.includes(record?.parent_uri ?? '') ? (
-    <span class="tag warn">still linked</span>
-  ) : (
-    <span class="tag">no longer linked</span>
-  );
+  const link = linkIn(uri, record);
+  const current = parentLinksOf(resource).filter((one) => one.parent_uri === link.parent_uri);
+  if (current.length === 0) return <span class="tag">no longer linked</span>;
+  const isSame = current.some((one) => isSameLink(one, link));
+  return <span class="tag warn">still linked{!isSame && ', with other limits'}</span>;
 }
 
 /** What a key can do that gives somebody more. */

@@ -1,12 +1,12 @@
 // The full explanation of a check: the path from the principal to the resource, the requirements, and what comes close.
 import type { ComponentChildren } from 'preact';
 import { everyone } from '../everyone';
-import type { ChainEnd, Denial, Explanation, RequirementResult, Source } from '../messages';
+import type { ChainEnd, Denial, Explanation, RequirementResult, ResourceLink, Source } from '../messages';
 import { Given, pathOf } from '../parts/access';
 import { Closed } from '../parts/closed';
 import { Who, Why } from '../parts/events';
 import { Alternatives } from '../parts/requirements';
-import { Chain } from '../parts/links';
+import { Chain, Edge, LimitTags } from '../parts/links';
 import { WhyCommand, useIsMapped } from '../parts/mapped';
 import {
   NamedResource,
@@ -151,21 +151,22 @@ function Required({ one, principal, uri, of }: RequiredProps) {
 
 /** stepsOf lists the resources through which a grant reaches the requested one, by paths and links. */
 function stepsOf({ resource_uri: granted, links = [], more_links: isCut }: Source, uri: string) {
-  const steps: [label: string, uri?: string][] = [['Granted on', granted]];
+  const steps: [label: string, uri?: string, link?: ResourceLink][] = [['Granted on', granted]];
   const descend = (to: string) => steps.at(-1)![1] !== to && steps.push(['Applies to', to]);
   if (isCut) steps.push(['More links']);
   for (const link of [...links].reverse()) {
     if (link.parent_uri) descend(link.parent_uri);
-    steps.push([link.resource_uri ? 'Linked child' : 'Redacted link', link.resource_uri]);
+    steps.push([link.resource_uri ? 'Linked child' : 'Redacted link', link.resource_uri, link]);
   }
   descend(uri);
   return steps;
 }
 
-const Step = ({ label, to }: { label: string; to: ComponentChildren }) => (
+const Step = ({ label, to, link }: { label: string; to: ComponentChildren; link?: ResourceLink }) => (
   <li>
     <small>{label}</small>
     <span>{to}</span>
+    {link && <LimitTags link={link} />}
   </li>
 );
 
@@ -188,8 +189,8 @@ function Path({ principal, permission, uri, source }: Asked & { source: Source }
             <Step key={inner.id} label="Included role" to={<RoleName name={inner.name} />} />
           ))}
         <Step label="Permission" to={<PermissionName name={permission} />} />
-        {stepsOf(source, uri).map(([label, on]) => (
-          <Step label={label} to={on ? <NamedResource uri={on} /> : '…'} />
+        {stepsOf(source, uri).map(([label, on, link]) => (
+          <Step label={label} to={on ? <NamedResource uri={on} /> : '…'} link={link} />
         ))}
       </ol>
       {source.granted && (
@@ -244,6 +245,38 @@ function ChainEnds({ principal, permission, uri, ends }: Asked & { ends: ChainEn
   );
 }
 
+/** BlockingLink names the link whose limit keeps a grant from the resource. */
+function BlockingLink({
+  principal,
+  permission,
+  link,
+  pass_missing: isPassMissing,
+  source,
+}: Asked & NonNullable<Denial['blocking_link']>) {
+  return (
+    <div>
+      <p>
+        The link <Edge link={link} /> blocks it:{' '}
+        {isPassMissing ? (
+          <>
+            <PrincipalName id={principal} /> does not have the pass on <Resource uri={link.resource_uri} />.
+          </>
+        ) : (
+          <>
+            its role does not pass on <PermissionName name={permission} />.
+          </>
+        )}
+      </p>
+      {source && (
+        <div>
+          Without limits, this grant would allow it: <Grant source={source} />
+          <Chain source={source} />
+        </div>
+      )}
+    </div>
+  );
+}
+
 /** Facts list the fields of a denial. */
 function Facts({ denial, ...asked }: Asked & { denial: Denial }) {
   const { stop, blocked, closed_off: closedOff, closed_parent: closedParent, revoked } = denial;
@@ -272,6 +305,7 @@ function Facts({ denial, ...asked }: Asked & { denial: Denial }) {
           <Resource uri={closedParent.source.resource_uri} /> does not pass through it.
         </p>
       )}
+      {denial.blocking_link && <BlockingLink {...asked} {...denial.blocking_link} />}
       <UnmetConditions denial={denial} />
       {!!denial.chain_ends?.length && <ChainEnds {...asked} ends={denial.chain_ends} />}
       <dl class="facts">

@@ -38,7 +38,8 @@ import { bind, hasValues, inheritingFromOutside, missingIn } from '../types';
 import { inText, lastSegment } from '../words';
 import { CloseResource, OpenResource } from './closing';
 import { RemoveFromResource } from './leaving';
-import { LinkResource, Links } from './links';
+import { LinkResource } from './linking';
+import { Links } from './links';
 import { MoveGrants, RemoveGrants } from './moving';
 import { SetDisplayName } from './naming';
 
@@ -195,7 +196,7 @@ function OneResource({ uri }: { uri: string }) {
       {!isRoot && <LookAlikes uri={uri} link={(other) => <Resource uri={other} />} />}
       <Children uri={uri} />
       {described.error && !holders.pages.error && <Failure error={described.error} reload={described.reload} />}
-      {described.data && <Links uri={uri} parents={described.data.parent_uris} isClosed={described.data.closed} />}
+      {described.data && <Links resource={described.data} />}
       <Stops about={`${below} ${uri}`} read={below ? stops : withoutBelow(stops, uri)} />
       <section aria-labelledby="holders">
         <h2 id="holders">{isRoot ? 'Who has access to all resources' : 'Who has access'}</h2>

@@ -42,7 +42,7 @@ import {
   stopText,
   type Access,
 } from './accesses';
-import { editedRoles, readRoleContents, type RoleContents } from './contents';
+import { editedRoles, readRoleContents, rolesIn, type RoleContents } from './contents';
 
 type Decision = 'keep' | 'remove';
 
@@ -260,7 +260,7 @@ function updated(review: Review, current: Review, hasConflict: boolean): { revie
   const different = new Set([...added, ...changed]);
   const others = accesses.filter((access) => !different.has(access));
   const withRole = (test: (id: string) => boolean) =>
-    others.filter(({ source }) => source.roles.some(({ id }) => test(id)));
+    others.filter(({ source, linked }) => [source, ...linked.values()].flatMap(rolesIn).some(test));
   const edited = withRole((id) => edits.has(id));
   const unknown = withRole((id) => !review.roles.has(id) || !current.roles.has(id));
   const doubtful = hasConflict ? unknown : [];
@@ -273,7 +273,7 @@ function updated(review: Review, current: Review, hasConflict: boolean): { revie
     ...entriesText('added', added),
     ...entriesText('changed', [...changed, ...edited]),
     ...entriesText('removed', gone),
-    ...edits.values(),
+    ...new Set(edits.values()),
     ...entriesText('with a role that you cannot read, which may have changed', doubtful),
     // The reviewer may have kept an entry because it was suspended, or blocked.
     ...lacking(stopsBefore, stopsNow).map((stop) => `a stop was lifted (${stop})`),

@@ -311,7 +311,7 @@ export function RoleView() {
               after={() => go('roles')}
               onClose={() => setDialog(undefined)}
             >
-              revokes
+              the links that it limits, and revokes
             </DeleteRecord>
           )}
         </>

@@ -3,12 +3,14 @@ import { Building2, CircleCheck, FolderTree, History } from 'lucide';
 import { useEffect } from 'preact/hooks';
 import { useDisplayName } from '../display';
 import { everyone } from '../everyone';
+import { linkKey } from '../links';
 import type { Event, ResourceLink, Source } from '../messages';
 import { Given } from '../parts/access';
 import { storedGrants } from '../parts/closed';
 import { Events } from '../parts/events';
 import { Icon } from '../parts/icon';
 import { Fact, Head, Table } from '../parts/layout';
+import { LimitTags } from '../parts/links';
 import { Expires, Link, Listed, Name, NamedResource, Resource, withNames } from '../parts/names';
 import { ScopedNames, useScopedIn } from '../parts/scoped';
 import { Empty, Shown } from '../parts/states';
@@ -170,10 +172,10 @@ function Shared({ tenant }: Props) {
             {all.length > 0 && (
               <Table
                 rows={all.slice(0, shownLinks)}
-                keyOf={(link) => `${link.resource_uri}\n${link.parent_uri}`}
+                keyOf={linkKey}
                 columns={{
                   Resource: (link) => end(link.resource_uri),
-                  'Inherits access from': (link) => end(link.parent_uri),
+                  'Inherits access from': (link) => [end(link.parent_uri), <LimitTags link={link} />],
                 }}
               />
             )}

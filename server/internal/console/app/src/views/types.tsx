@@ -201,6 +201,7 @@ const recordNames: Record<string, string> = {
   RESOURCE: 'Closed resource',
   DISPLAY_NAME: 'Display name of',
   LINK: 'Link of',
+  LIMITED_LINK: 'Link of',
   ROLE: 'Role',
   PERMISSION: 'Requirement of',
 };

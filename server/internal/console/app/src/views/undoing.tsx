@@ -23,6 +23,8 @@ function rightsToUndo({ type, action, comes_back: comesBack }: Change): string[]
     case 'PRINCIPAL':
       return ['principal.assignment.create', 'principal.assignment.delete'];
     case 'LINK':
+    case 'LIMITED_LINK':
+      if (action === 'UPDATED') return ['principal.assignment.create', 'principal.assignment.delete'];
       return [action === 'LINKED' ? 'principal.assignment.delete' : 'principal.assignment.create'];
     case 'RESOURCE_STOP':
       return [action === 'STOPPED' ? 'principal.assignment.create' : 'principal.assignment.delete'];
