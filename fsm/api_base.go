@@ -61,12 +61,14 @@ const (
 	MaxResourceParents = base.MaxResourceParents
 	// MaxAncestorLinks limits the links that lead upwards from a new parent, all of which the search for a cycle follows.
 	MaxAncestorLinks = base.MaxAncestorLinks
-	MaxRateLimit     = base.MaxRateLimit
-	MaxCallRights    = base.MaxCallRights
-	MaxRequirements  = base.MaxRequirements
-	MaxCheckPairs    = base.MaxCheckPairs
-	MaxRequestLinks  = base.MaxRequestLinks
-	MaxCommandBytes  = base.MaxCommandBytes
+	// MaxLinksBetween limits the links from a resource to one parent, which differ in their limits.
+	MaxLinksBetween = base.MaxLinksBetween
+	MaxRateLimit    = base.MaxRateLimit
+	MaxCallRights   = base.MaxCallRights
+	MaxRequirements = base.MaxRequirements
+	MaxCheckPairs   = base.MaxCheckPairs
+	MaxRequestLinks = base.MaxRequestLinks
+	MaxCommandBytes = base.MaxCommandBytes
 	// GroupPrefix is the prefix of every group's name.
 	GroupPrefix = base.GroupPrefix
 	// BuiltInProject is the name of the project, in every organisation, that holds its admin permissions.

@@ -107,6 +107,12 @@ func MappedRecordsOf(c *Change) (all []MappedRecord) {
 		r.Name = c.Name
 	case TypeLink:
 		r.Name = c.Parent
+		for _, pass := range c.Grant.Permissions {
+			r.HoldersOf = pass.Name
+		}
+		for _, role := range c.Grant.Roles {
+			r.UpTo = role.Name
+		}
 	case TypeDisplayName, TypePrincipalName, TypeResource, TypePrincipal:
 	default:
 		return nil

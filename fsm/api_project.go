@@ -70,6 +70,10 @@ type (
 	Key = project.Key
 	// A Link makes a resource, its Child, and everything below that inherit from a Parent.
 	Link = project.Link
+	// LinkLimits say for whom a link works, and what it passes on.
+	LinkLimits = project.LinkLimits
+	// A BlockingLink is a link whose limit keeps a grant from a resource.
+	BlockingLink = project.BlockingLink
 	// RequestLinks are links that apply to one request, in addition to the stored ones.
 	RequestLinks = project.RequestLinks
 	// A Redaction hides from one read what resources inherit from linked resources that the caller may not read.
@@ -165,9 +169,10 @@ const (
 	DeniedHoldsNothing     = project.DeniedHoldsNothing
 	DeniedHeldElsewhere    = project.DeniedHeldElsewhere
 	DeniedNotHeld          = project.DeniedNotHeld
-	// These two come right after DeniedStopped.
+	// These three come right after DeniedStopped.
 	DeniedStoppedOnResource = project.DeniedStoppedOnResource
 	DeniedRequirementNotMet = project.DeniedRequirementNotMet
+	LinkLimited             = project.LinkLimited
 
 	// The values of Operator.
 	Equal    = project.Equal
@@ -268,6 +273,12 @@ func KeyPlace(name string, id ID) string { return project.KeyPlace(name, id) }
 
 // ParseLink validates a link, and returns it with canonical URIs.
 func ParseLink(child, parent string) (Link, error) { return project.ParseLink(child, parent) }
+
+// LimitsWith returns the limits of a link with a pass and a role, each of which may be nil.
+func LimitsWith(pass *Permission, role *Role) LinkLimits { return project.LimitsWith(pass, role) }
+
+// ParseLinkLimits is the inverse of LinkLimits.String.
+func ParseLinkLimits(text string) (LinkLimits, bool) { return eval.ParseLimits(text) }
 
 // ParseRequestLinks validates the links of a request.
 func ParseRequestLinks(links []Link, resources ...string) (*RequestLinks, error) {

@@ -121,7 +121,7 @@ func showsAllInChanges(body Body) bool {
 	switch c := body.(type) {
 	case *Transaction:
 		return !slices.ContainsFunc(c.Parts, func(part *Command) bool { return !showsAllInChanges(part.Body) })
-	case *Revoke, *RevokeAll, *ChangeGrants, *RemoveMembers, *UnlinkResource, *RemovePrincipal, *RemovePrincipalFrom, *RemoveResource,
+	case *Revoke, *RevokeAll, *ChangeGrants, *RemoveMembers, *UnlinkResource, *DeleteLink, *RemovePrincipal, *RemovePrincipalFrom, *RemoveResource,
 		*DeletePermission, *DeleteRole, *DeleteGroup, *InvalidateKey, *Stop, *StopOnResource, *CloseResource,
 		*PutRole, *UpdateRole, *PutScopedRole, *SetConditions, *UpdateRules, *Require, *SetCursor:
 		return true

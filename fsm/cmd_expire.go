@@ -152,6 +152,8 @@ func (b *batch) expireDue(o *project.OrganisationDraft, p *project.Draft, by int
 		case project.MembershipTag:
 			member, group := due[0].Membership()
 			b.leaveGroups(scopeIn(o, p), p, member, []string{group})
+		case project.LinkTag:
+			b.unlink(scopeIn(o, p), p, []Link{due[0].Link()})
 		case project.KeyTag:
 			b.invalidate(o, p, base.Must(p.KeyAt(due[0].KeyPlace())))
 		}

@@ -19,7 +19,7 @@ type LinkResource struct {
 	Previous *string `msgpack:"previous,omitempty"`
 }
 
-// UnlinkResource removes a link, if it exists.
+// UnlinkResource removes the links from a resource to a parent, whatever their limits are.
 type UnlinkResource struct {
 	Scope
 	URI    string `msgpack:"uri"`
@@ -29,57 +29,117 @@ type UnlinkResource struct {
 func (c *LinkResource) apply(b *batch) Result {
 	o, p, link, err := b.link(c.Scope, c.URI, c.Parent)
 	if err == nil {
-		err = base.FirstOf(b.mayLink(o, p, link), b.mayEdit(p, linkRecord(link), writing))
+		err = base.FirstOf(b.mayLink(o, p, link), b.mayEdit(p, linkRecord(p.View, link), writing))
 	}
 	if err != nil {
 		return failed(err)
 	}
+	if c.Previous == nil {
+		return b.putLink(o, p, link, nil, 0)
+	}
+	previous, err := project.CanonicalLink(link.Child, *c.Previous)
+	if err == nil {
+		err = base.FirstOf(b.mayUnlink(o, p, previous), b.mayEdit(p, linkRecord(p.View, previous), removing))
+	}
+	if err := base.FirstOf(err, requirePlainLinks(p, previous.Child, previous.Parent)); err != nil {
+		return failed(err)
+	}
+	if !p.HasLink(previous) {
+		return failed(base.NotAParent.With(base.Excerpt(link.Child), base.Excerpt(previous.Parent)))
+	}
+	return b.putLink(o, p, link, &previous, 0)
+}
+
+// putLink stores an authorized link with an expiry, or 0, in place of an existing one unless that is nil. If the link exists, the later
+// expiry wins, unless it replaces itself.
+func (b *batch) putLink(o *project.OrganisationDraft, p *project.Draft, link Link, previous *Link, until int64) Result {
 	var removed, added []Link
-	if c.Previous != nil {
-		previous, err := project.CanonicalLink(link.Child, *c.Previous)
-		if err == nil {
-			err = base.FirstOf(b.mayUnlink(o, p, previous), b.mayEdit(p, linkRecord(previous), removing))
-		}
-		switch {
-		case err != nil:
-			return failed(err)
-		case !p.HasLink(previous):
-			return failed(base.NotAParent.With(base.Excerpt(link.Child), base.Excerpt(previous.Parent)))
-		case previous != link:
-			removed = []Link{previous}
-		}
+	if previous != nil && *previous != link {
+		removed = []Link{*previous}
 	}
 	if !p.HasLink(link) {
-		if most := base.MaxParentsAt(b.state.Level); p.LinkIndex().CountParents(link.Child)-len(removed) >= most {
-			return failed(base.TooManyParents.With(base.Excerpt(link.Child), most))
-		}
-		if err := b.requireNoCycle(o, p, link); err != nil {
+		if err := b.requireRoomFor(o, p, link, removed); err != nil {
 			return failed(err)
 		}
 		added = []Link{link}
-	} else {
-		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
+	} else if replacesItself := previous != nil && *previous == link; !replacesItself && !project.IsLater(until, p.LinkEnd(link)) {
+		until = p.LinkEnd(link)
 	}
-	if err := p.ChangeLinks(removed, added, func(growth Usage) *Error { return b.checkQuotas(o, growth) }); err != nil {
+	expiryBytes := expiryGrowth(p, link, until)
+	err := p.ChangeLinks(removed, added, func(growth Usage) *Error {
+		growth.Bytes += expiryBytes
+		return b.checkQuotas(o, growth)
+	})
+	if err != nil {
 		return failed(err)
 	}
-	b.linksChanged(Unlinked, c.Scope, p, removed)
-	b.linksChanged(Linked, c.Scope, p, added)
-	return Result{IsClosed: p.IsClosed(link.Child)}
+	scope := scopeIn(o, p)
+	if added == nil && until == p.LinkEnd(link) {
+		b.linkNoOp(p, link)
+	}
+	b.linksChanged(Unlinked, scope, p, removed)
+	p.ForgetLinkExpiries(removed)
+	if added != nil && until != 0 {
+		p.SetExpiry(project.LinkExpiry(link), until)
+	}
+	b.linksChanged(Linked, scope, p, added)
+	if until != p.LinkEnd(link) {
+		b.changeLinkExpiry(scope, p, link, until)
+	}
+	return Result{IsClosed: p.IsClosed(link.Child), Until: until}
+}
+
+// requireRoomFor fails if a new link, in place of at most one other, would exceed a limit or form a cycle.
+func (b *batch) requireRoomFor(o *project.OrganisationDraft, p *project.Draft, link Link, removed []Link) *Error {
+	links := p.LinkIndex()
+	if between := links.Between(link.Child, link.Parent); len(between) > 0 {
+		isReplacing := len(removed) > 0 && removed[0].Parent == link.Parent
+		if len(between) >= MaxLinksBetween && !isReplacing {
+			return base.TooManyLinksBetween.With(base.Excerpt(link.Child), MaxLinksBetween, base.Excerpt(link.Parent))
+		}
+		return nil
+	}
+	parents := links.CountParents(link.Child)
+	if len(removed) > 0 && len(links.Between(link.Child, removed[0].Parent)) == 1 {
+		parents--
+	}
+	if most := base.MaxParentsAt(b.state.Level); parents >= most {
+		return base.TooManyParents.With(base.Excerpt(link.Child), most)
+	}
+	return b.requireNoCycle(o, p, link)
 }
 
 func (c *UnlinkResource) apply(b *batch) Result {
 	o, p, link, err := b.link(c.Scope, c.URI, c.Parent)
 	if err == nil {
-		err = base.FirstOf(b.mayUnlink(o, p, link), b.mayEdit(p, linkRecord(link), removing))
+		err = b.mayUnlink(o, p, link)
 	}
-	if err == nil && p.HasLink(link) {
-		b.unlink(c.Scope, p, []Link{link})
-	} else if err == nil {
-		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
-		b.requested(p, Change{Type: TypeLink, Content: Content{Parent: link.Parent}, Grant: Grant{URI: link.Child}})
+	if err != nil {
+		return failed(err)
 	}
-	return Result{Err: err}
+	visible := p.LinksBetween(link.Child, link.Parent)
+	named := visible
+	if len(named) == 0 {
+		named = []Link{link}
+	}
+	for _, one := range named {
+		if err := b.mayEdit(p, linkRecord(p.View, one), removing); err != nil {
+			return failed(err)
+		}
+	}
+	if !p.HasLink(link) {
+		b.linkNoOp(p, link)
+	}
+	if b.state.Level >= base.LevelOfLimitedLinks {
+		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child, ID: AnyLimits})
+	}
+	if !p.HasLink(link) { // so that a recovery repeats it for the links that a backup has
+		b.requested(p, linkChange(p.View, link))
+	}
+	if all := p.LinkIndex().Between(link.Child, link.Parent); len(all) > 0 {
+		b.unlink(c.Scope, p, all)
+	}
+	return Result{}
 }
 
 // link validates the link of a command, and returns its canonical form.
@@ -116,8 +176,8 @@ func (b *batch) mayUnlink(o *project.OrganisationDraft, p *project.Draft, link L
 	return b.requireOn("principal.assignment.delete", o, p, link.Child)
 }
 
-// requireNoCycle fails if the parent inherits from the child, by paths or links. It ignores closed resources, which can be reopened. It
-// looks only upwards, so its cost does not depend on the child's descendants.
+// requireNoCycle fails if the parent inherits from the child, by paths or links. It ignores closed resources, which can be reopened, and
+// the limits of links. It looks only upwards, so its cost does not depend on the child's descendants.
 func (b *batch) requireNoCycle(o *project.OrganisationDraft, p *project.Draft, link Link) *Error {
 	if p.IsHarmless(link) {
 		return nil
@@ -125,7 +185,7 @@ func (b *batch) requireNoCycle(o *project.OrganisationDraft, p *project.Draft, l
 	graph := eval.Graph{Stored: p.LinkIndex(), MaxFollowed: MaxAncestorLinks}
 	all := graph.Ancestors(nil, link.Parent)
 	if i := slices.IndexFunc(all, func(a eval.Ancestor) bool { return index.Covers(link.Child, a.URI) }); i >= 0 {
-		return base.LinkCycle.With(base.Excerpt(link.Child), base.Excerpt(link.Parent), b.describeCycle(o, p, link, all.Chain(i)))
+		return base.LinkCycle.With(base.Excerpt(link.Child), base.Excerpt(link.Parent), b.describeCycle(o, p, link, all.Chain(i, p.LinkIndex())))
 	}
 	if graph.Followed > MaxAncestorLinks {
 		return base.TooManyAncestors.With(base.Excerpt(link.Parent), MaxAncestorLinks)
@@ -158,16 +218,19 @@ func (b *batch) describeCycle(o *project.OrganisationDraft, p *project.Draft, li
 }
 
 func (b *batch) unlink(scope Scope, p *project.Draft, links []Link) {
-	p.RemoveLinks(links)
 	b.linksChanged(Unlinked, scope, p, links)
+	p.RemoveLinks(links)
 }
 
 func (b *batch) linksChanged(action Action, scope Scope, p *project.Draft, links []Link) {
 	for _, link := range links {
-		b.changed(Change{
-			Action: action, Type: TypeLink, Scope: scope, Grant: Grant{URI: link.Child}, Content: Content{Parent: link.Parent},
-			Escalation: action == Linked && p.SensitiveCount() > 0,
-		})
+		if p.IsHiddenLink(link) { // it went with its role
+			continue
+		}
+		c := linkChange(p.View, link)
+		c.Action, c.Scope = action, scope
+		c.Escalation = action == Linked && p.SensitiveCount() > 0
+		b.changed(c)
 	}
 }
 

@@ -80,6 +80,9 @@ func (b *batch) changeRequirements(
 			return project.RequirementsChange{}, err
 		}
 	}
+	if len(add) > 0 && p.IsPass(permission) {
+		return project.RequirementsChange{}, base.PassWithRequirements.With(permission.Name)
+	}
 	if b.visitedRequirements > base.MaxVisitedRequirements {
 		return project.RequirementsChange{}, base.TooManyRulesChanged.With(base.MaxVisitedRequirements)
 	}
@@ -95,6 +98,9 @@ func (b *batch) changeRequirements(
 func (b *batch) requireUnused(o *project.OrganisationDraft, p *project.Draft, permission *Permission, dropsStops bool) *Error {
 	if by := p.RequiredBy(permission); by != nil {
 		return b.hidePermissions(o, base.PermissionRequired.With(permission.Name, by.Name), permission.Name)
+	}
+	if p.IsPass(permission) {
+		return base.PermissionIsPass.With(permission.Name)
 	}
 	if p.StopsNaming(permission) > 0 && !dropsStops {
 		return base.PermissionStopped.With(permission.Name)

@@ -80,6 +80,8 @@ const (
 	KindMarkMappingStale
 	KindRecordNodeEvent
 	KindConfirmRepair
+	KindPutLink
+	KindDeleteLink
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -170,6 +172,8 @@ var commandTypes = [...]struct {
 	KindMarkMappingStale:    {new(MarkMappingStale), 0},
 	KindRecordNodeEvent:     {new(RecordNodeEvent), 0},
 	KindConfirmRepair:       {new(ConfirmRepair), 0},
+	KindPutLink:             {new(PutLink), inTransaction | withExpiry},
+	KindDeleteLink:          {new(DeleteLink), inTransaction | withExpiry},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -147,6 +147,10 @@ func concerns(body Body, targets map[target]bool) bool {
 		return target{on: c.URI}.isIn(targets) || target{on: c.Parent}.isIn(targets)
 	case *UnlinkResource:
 		return target{on: c.URI}.isIn(targets)
+	case *PutLink:
+		return target{on: c.URI}.isIn(targets) || target{on: c.Parent}.isIn(targets)
+	case *DeleteLink:
+		return target{on: c.URI}.isIn(targets)
 	case *SetDisplayName:
 		return target{on: c.URI}.isIn(targets)
 	case *SetPrincipalName:

@@ -18,8 +18,16 @@ func membershipRecord(member, group string) mapped.Record {
 	return mapped.Record{Kind: mapped.Membership, Principal: member, Name: group}
 }
 
-func linkRecord(link Link) mapped.Record {
-	return mapped.Record{Kind: mapped.Link, Resource: link.Child, Name: link.Parent}
+func linkRecord(p project.View, link Link) mapped.Record {
+	r := mapped.Record{Kind: mapped.Link, Resource: link.Child, Name: link.Parent}
+	pass, role := p.LimitsOf(link)
+	if pass != nil {
+		r.HoldersOf = pass.Name
+	}
+	if role != nil {
+		r.UpTo = role.Name
+	}
+	return r
 }
 
 func groupRecord(name string) mapped.Record { return mapped.Record{Kind: mapped.Group, Name: name} }
@@ -85,7 +93,8 @@ func grantsAndNamesIn(p *project.Draft, uri string, limit int) iter.Seq[mapped.R
 }
 
 func linksIn(p *project.Draft, uri string, limit int) iter.Seq[mapped.Record] {
-	return base.Mapped(upTo(limit, linksWithin(p, uri)), linkRecord)
+	visible := base.Where(upTo(limit, linksWithin(p, uri)), func(link Link) bool { return !p.IsHiddenLink(link) })
+	return base.Mapped(visible, func(link Link) mapped.Record { return linkRecord(p.View, link) })
 }
 
 func scopedIn(p *project.Draft, uri string, limit int) iter.Seq[mapped.Record] {

@@ -103,7 +103,7 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 	}
 	fromOutside := base.Where(project.Metered(p.Project, 1, p.LinkIndex().To(uri, Link{})), func(l Link) bool { return !index.Covers(uri, l.Child) })
 	for link := range project.Metered(p.Project, 1, base.Chained(p.LinkIndex().From(uri, Link{}), fromOutside)) {
-		add(Change{Type: TypeLink, Grant: Grant{URI: link.Child}, Content: Content{Parent: link.Parent}})
+		add(linkChange(p.View, link))
 	}
 	for r := range p.NamedResources(uri, "") {
 		add(Change{Type: TypeDisplayName, Grant: Grant{URI: r.URI}, Content: Content{Name: r.Name}})

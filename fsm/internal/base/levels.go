@@ -96,6 +96,9 @@ const (
 	// LevelOfConditionalWrites adds Envelope.Unchanged, Require.Access, Require.EditsIgnoreGrants and IncludedRoles.ListedAreDirect, and
 	// lets a SignReview be a part of a transaction. The history has a single change after a precondition under that change's call.
 	LevelOfConditionalWrites = 34
+
+	// LevelOfLimitedLinks adds PutLink and DeleteLink: links with a pass, a role or an expiry.
+	LevelOfLimitedLinks = 34
 )
 
 // RequireLevel fails if the current level is below the required one.

@@ -29,6 +29,8 @@ const (
 	MaxResourceParents = 1000 // from then on
 	// MaxAncestorLinks limits the links that lead upwards from a new parent, all of which the search for a cycle follows.
 	MaxAncestorLinks = 10_000
+	// MaxLinksBetween limits the links from a resource to one parent, which differ in their limits.
+	MaxLinksBetween = 100
 
 	// MaxRequirements limits the requirements of a permission, including those of the permissions that it requires.
 	MaxRequirements = 16

@@ -25,7 +25,7 @@ const (
 	Grant                           // principal, pattern, numbers; none if it is gone
 	Membership                      // member, group, whether it exists
 	Provisioned                     // the same, in a provider's directory
-	Link                            // child, parent, whether it exists
+	Link                            // child, parent, whether a link without limits exists. It replaces all links between the two
 	Closed                          // resource, whether it is
 	Stopped                         // principal, whether it is
 	Deactivated                     // principal, whether it is
@@ -35,12 +35,13 @@ const (
 	ResourceTypes                   // JSON form, whether they are enforced; neither if there are none. From level 26 on
 	Scopes                          // no fields: the project uses scopes. From level 28 on
 	Alternative                     // the fields of Requirement, conditions, whether it continues the previous one. From level 31 on
+	LimitedLink                     // child, parent, limits; follows its Link. From level 34 on
 )
 
 var fieldCounts = [...]int{
 	Project: 3, Provider: 3, DropItem: 1, Created: 1, Permission: 3, Role: 5, DropGroup: 1, DropProvisioned: 1,
 	Grant: 3, Membership: 3, Provisioned: 3, Link: 3, Closed: 2, Stopped: 2, Deactivated: 2, Undeleted: 2, Requirement: 3, ResourceStop: 4,
-	ResourceTypes: 2, Scopes: 0, Alternative: 5,
+	ResourceTypes: 2, Scopes: 0, Alternative: 5, LimitedLink: 3,
 }
 
 // Fields are those of one record.

@@ -15,6 +15,8 @@ type Graph struct {
 	Requested []Link
 	// Barrier blocks links to the parents that are on or below a stop.
 	Barrier Barrier
+	// Gate decides on the stored links that have limits. If it is nil, all are followed.
+	Gate Gate
 	// Budget may be nil. Once it is used up, results are incomplete.
 	Budget *Budget
 	// MaxFollowed, unless it is 0, ends a walk once Followed exceeds it. Commands use it, because the steps of a budget may change between
@@ -29,6 +31,8 @@ type Ancestor struct {
 	// from is the position of the ancestor that led to it. The first child bytes of that one's URI are linked to it, and the chain of links
 	// starts at the first entry bytes of the resource.
 	from, child, entry int32
+	// link is the position, plus one, of the link's limits among those between the two resources. It is 0 if none of them has any.
+	link int32
 }
 
 // Ancestry is a resource followed by its other ancestors, each once.
@@ -94,8 +98,13 @@ func (g *Graph) nextChild(uri string, end int) int {
 func (g *Graph) addParents(all Ancestry, visited *map[string]bool, route Ancestor) Ancestry {
 	child := all[route.from].URI[:route.child]
 	if g.Stored != nil {
-		for route.URI = range g.Stored.index.Held(child, "") {
-			all = g.visit(all, visited, route)
+		for parent, limits := range g.Stored.index.Held(child, "") {
+			route.URI = parent
+			if limits == "" {
+				all = g.visit(all, visited, route)
+			} else {
+				all = g.visitLimited(all, visited, route, limitList(limits))
+			}
 		}
 	}
 	i, _ := slices.BinarySearchFunc(g.Requested, Link{Child: child}, Link.Compare)
@@ -104,6 +113,27 @@ func (g *Graph) addParents(all Ancestry, visited *map[string]bool, route Ancesto
 		all = g.visit(all, visited, route)
 	}
 	return all
+}
+
+// visitLimited visits a parent if the gate admits one of the links to it. Otherwise another route may still lead there.
+func (g *Graph) visitLimited(all Ancestry, visited *map[string]bool, a Ancestor, list limitList) Ancestry {
+	i := g.firstAdmitted(all[a.from].URI[:a.child], list)
+	if i < 0 {
+		return all
+	}
+	a.link = int32(i) + 1
+	return g.visit(all, visited, a)
+}
+
+// firstAdmitted returns the position of the first of a child's links to one parent that can be followed, or -1.
+func (g *Graph) firstAdmitted(child string, list limitList) int {
+	for i := range list.len() {
+		limits := list.at(i)
+		if limits.IsZero() || g.Gate == nil || g.Budget.Spend(linkSteps) && g.Gate.Admits(child, limits) {
+			return i
+		}
+	}
+	return -1
 }
 
 func (g *Graph) visit(all Ancestry, visited *map[string]bool, a Ancestor) Ancestry {
@@ -137,10 +167,15 @@ func (g *Graph) visit(all Ancestry, visited *map[string]bool, a Ancestor) Ancest
 // Entry returns the highest resource, on or above the first one, that inherits from the ancestor at a position. It is empty for position 0.
 func (all Ancestry) Entry(i int) string { return all[0].URI[:all[i].entry] }
 
-// Chain returns the links that lead to the ancestor at a position.
-func (all Ancestry) Chain(i int) (links []Link) {
+// Chain returns the links that lead to the ancestor at a position. stored must be the links that the walk has followed.
+func (all Ancestry) Chain(i int, stored *Links) (links []Link) {
 	for ; i > 0; i = int(all[i].from) {
-		links = append(links, Link{all[all[i].from].URI[:all[i].child], all[i].URI})
+		link := Link{Child: all[all[i].from].URI[:all[i].child], Parent: all[i].URI}
+		if all[i].link > 0 {
+			list, _ := stored.index.Get(link.Child, link.Parent)
+			link.Limits = limitList(list).at(int(all[i].link) - 1)
+		}
+		links = append(links, link)
 	}
 	slices.Reverse(links)
 	return links

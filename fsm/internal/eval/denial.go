@@ -3,7 +3,7 @@ package eval
 // A DenialReason says why a check was denied.
 type DenialReason int
 
-// These are the reasons. If several are true, the first is reported, except that the last two come right after Stopped.
+// These are the reasons. If several are true, the first is reported, except that the last three come right after Stopped.
 const (
 	NoSuchPermission DenialReason = iota
 	Stopped                       // the principal or its actor
@@ -13,6 +13,7 @@ const (
 	NotHeld
 	StoppedOnResource // on or above the resource, or on all links that lead to a grant
 	RequirementNotMet // a grant gives the permission, but not one that it requires
+	LinkLimited       // the limits of links keep every grant from the resource
 )
 
 // ReasonOf returns the reason for a denial of an existing permission to a subject that is not stopped.

@@ -49,7 +49,13 @@ func (g *Graph) Descendants(patterns []string, goesOn func(kept int) bool) (all 
 // passesOn reports whether a link is needed, and enough, for its child to inherit a grant on a pattern.
 func (g *Graph) passesOn(pattern, parent, child string) bool {
 	return (parent == pattern || g.Closed.Applies(pattern, parent)) && !g.Closed.Applies(pattern, child) && !g.Closed.Has(child) &&
-		!g.Barrier.Blocks(parent, g.Budget)
+		!g.Barrier.Blocks(parent, g.Budget) && g.admitsAny(child, parent)
+}
+
+// admitsAny reports whether one of the links between two resources can be followed. Their texts may be in a buffer of the index.
+func (g *Graph) admitsAny(child, parent string) bool {
+	list := g.Stored.limitsBetween(child, parent)
+	return list == "" || g.firstAdmitted(strings.Clone(child), list) >= 0
 }
 
 // MayHaveDescendant reports whether one of the Descendants of a pattern matches. It takes its work from steps, and reports true once they

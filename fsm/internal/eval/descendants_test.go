@@ -26,7 +26,8 @@ func TestDescendantsAreTheInverseOfAncestors(t *testing.T) {
 	var g Graph
 	var links []Link
 	for n := 1; n < 2000; n++ {
-		if links = append(links, Link{folder(n), folder(r.IntN(n))}, Link{folder(n), folder(r.IntN(n)) + "/below"}); n%50 == 0 {
+		links = append(links, Link{Child: folder(n), Parent: folder(r.IntN(n))}, Link{Child: folder(n), Parent: folder(r.IntN(n)) + "/below"})
+		if n%50 == 0 {
 			g.Closed = g.Closed.Add(folder(n))
 		}
 	}

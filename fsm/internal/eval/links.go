@@ -5,140 +5,93 @@ import (
 	"iter"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
 
-// A Link makes a resource, and everything below it, inherit from a parent. Both are canonical URIs below the root.
-type Link struct{ Child, Parent string }
+// A Link makes a resource, and everything below it, inherit from a parent. Both are canonical URIs below the root. Only a stored link can
+// have limits.
+type Link struct {
+	Child, Parent string
+	Limits        Limits
+}
 
-// Compare orders links by child, then by parent.
+// Compare orders links by child, then by parent, then by their limits.
 func (l Link) Compare(other Link) int {
-	return cmp.Or(strings.Compare(l.Child, other.Child), strings.Compare(l.Parent, other.Parent))
+	if order := strings.Compare(l.Child, other.Child); order != 0 {
+		return order
+	}
+	return cmp.Or(strings.Compare(l.Parent, other.Parent), l.Limits.compare(other.Limits))
 }
 
 // Links is an immutable set of links. nil is the empty set.
 type Links struct {
 	// index has the child in place of a principal and the parent in place of a pattern. So a child's parents are one hash lookup, and the
-	// links into a subtree are one range.
+	// links into a subtree are one range. The value is a limitList.
 	index index.Index
 	// depths has a bit for each number of segments that a child has, or had: others need not be looked up.
-	depths uint64
+	depths  uint64
+	limited *limitedLinks // nil if no link has limits
 }
 
-// A LinkLoader builds Links faster than Change does.
-type LinkLoader struct {
-	loader index.Loader
-	depths uint64
-}
-
-// Add adds a link, unless it does not sort after the previous one.
-func (l *LinkLoader) Add(link Link) (ok bool) {
-	if ok = l.loader.IsBefore(link.Child, link.Parent); ok {
-		l.loader.Add(link.Child, link.Parent, "")
-		l.depths |= depthBit(link.Child)
-	}
-	return ok
-}
-
-// Links returns what was added.
-func (l *LinkLoader) Links() *Links {
-	if l.depths == 0 {
-		return nil
-	}
-	return &Links{l.loader.Index(), l.depths}
+// limitedLinks repeats the entries that have a value. A walk downwards gets no values from the index, and finds them much faster in this
+// smaller one. Searches for the links of a role need not read the others either.
+type limitedLinks struct {
+	index  index.Index
+	passes base.NumberMap[packed.Number, *int] // how many links have each pass
 }
 
 var noLinks Links
 
 func (l *Links) orEmpty() *Links { return cmp.Or(l, &noLinks) }
 
-// Change returns the set without some links, and with others.
-func (l *Links) Change(removed, added []Link) *Links {
-	builder, depths := l.orEmpty().index.Build(), l.orEmpty().depths
-	for _, link := range added {
-		builder.Put(link.Child, link.Parent, "")
-		depths |= depthBit(link.Child)
-	}
-	for _, link := range removed {
-		builder.Delete(link.Child, link.Parent)
-	}
-	if builder.Len() == 0 {
-		return nil
-	}
-	return &Links{builder.Index(), depths}
-}
-
-// A LinkAdder adds one link after another without copying the index each time. Each set that it returns is valid until it is given back.
-type LinkAdder struct {
-	builder *index.Builder
-	last    *Links
-	// searched has resources with many ancestors in last, but not too many. An import links thousands of documents to a few folders, and
-	// would otherwise search their ancestors for each. All are parents in last. The one in noted joins them when it becomes one.
-	searched map[string]bool
-	noted    string
-}
-
-// manyAncestors is from how many links on it is worth remembering a search.
-const manyAncestors = 32
-
-// NoteAncestry records that so many links of a set lead upwards from a resource, and that this is within the limit.
-func (a *LinkAdder) NoteAncestry(in *Links, uri string, links int) {
-	if links < manyAncestors {
-		return
-	}
-	a.builderOf(in)
-	a.noted = uri
-}
-
-// IsHarmless reports whether a new link is known to form no cycle in a set, and its parent not to have too many ancestors.
-func (a *LinkAdder) IsHarmless(in *Links, link Link) bool {
-	return a.last == in && a.searched[link.Parent] && !index.Covers(link.Child, link.Parent) && !in.leadInto(link.Child)
-}
-
-// leadInto reports whether a link has its parent on or below a resource.
-func (l *Links) leadInto(uri string) bool {
-	for range l.To(uri, Link{}) {
-		return true
-	}
-	return false
-}
-
-// Growth returns how much memory a new link adds to a set.
-func (a *LinkAdder) Growth(to *Links, link Link, e index.Estimate) int64 {
-	return a.builderOf(to).GrowthBy(e, link.Child, link.Parent, "")
-}
-
-// Add returns a set with a new link.
-func (a *LinkAdder) Add(to *Links, link Link) *Links {
-	if a.builderOf(to); len(a.searched) > 0 && to.leadInto(link.Child) { // they may have more ancestors now
-		clear(a.searched)
-	}
-	if a.noted == link.Parent { // it has no more than before, since the link forms no cycle
-		if a.searched == nil {
-			a.searched = map[string]bool{}
-		}
-		a.searched[a.noted] = true
-	}
-	a.noted = ""
-	a.builder.Put(link.Child, link.Parent, "")
-	a.last = &Links{a.builder.View(), to.orEmpty().depths | depthBit(link.Child)}
-	return a.last
-}
-
-func (a *LinkAdder) builderOf(l *Links) *index.Builder {
-	if a.builder == nil || a.last != l {
-		*a = LinkAdder{builder: l.orEmpty().index.Build(), last: l}
-	}
-	return a.builder
-}
-
-// Len returns the number of links.
+// Len returns the number of pairs of linked resources.
 func (l *Links) Len() int { return l.orEmpty().index.Len() }
 
 // Bytes estimates their memory.
-func (l *Links) Bytes(e index.Estimate) int64 { return l.orEmpty().index.BytesBy(e) }
+func (l *Links) Bytes(e index.Estimate) int64 {
+	bytes := l.orEmpty().index.BytesBy(e)
+	if l.HasLimited() {
+		bytes += l.limited.index.BytesBy(e)
+	}
+	return bytes
+}
 
-// Parents returns the parents of exactly this resource, in order.
+// HasLimited reports whether any link has limits.
+func (l *Links) HasLimited() bool { return l != nil && l.limited != nil }
+
+// HasPasses reports whether any link has a pass.
+func (l *Links) HasPasses() bool { return l.HasLimited() && l.limited.passes.Len() > 0 }
+
+// IsPass reports whether a permission is the pass of a link.
+func (l *Links) IsPass(permission packed.Number) (is bool) {
+	if l.HasLimited() {
+		_, is = l.limited.passes.Get(permission)
+	}
+	return is
+}
+
+// Passes returns the permissions that are the pass of a link, in ascending order.
+func (l *Links) Passes() (all []packed.Number) {
+	if l.HasLimited() {
+		l.limited.passes.Ascend(0, func(n packed.Number, _ *int) bool {
+			all = append(all, n)
+			return true
+		})
+	}
+	return all
+}
+
+// WithoutLimits returns a set, only for reading, whose HasLimited is false. Its links still say what their limits are.
+func (l *Links) WithoutLimits() *Links { return &Links{index: l.index, depths: l.depths} }
+
+// WithoutPasses is the same for HasPasses.
+func (l *Links) WithoutPasses() *Links {
+	return &Links{index: l.index, depths: l.depths, limited: &limitedLinks{index: l.limited.index}}
+}
+
+// Parents returns the parents of exactly this resource, in order, whatever the limits are.
 func (l *Links) Parents(child string) (all []string) {
 	for parent := range l.orEmpty().index.Held(child, "") {
 		all = append(all, parent)
@@ -154,33 +107,65 @@ func (l *Links) CountParents(child string) (n int) {
 	return n
 }
 
-// Has reports whether a link is in the set.
+// Has reports whether a link with exactly these limits is in the set.
 func (l *Links) Has(link Link) bool {
-	_, ok := l.orEmpty().index.Get(link.Child, link.Parent)
-	return ok
+	value, ok := l.orEmpty().index.Get(link.Child, link.Parent)
+	for i := 0; ok && i < limitList(value).len(); i++ {
+		if limitList(value).at(i) == link.Limits {
+			return true
+		}
+	}
+	return false
+}
+
+// Between returns the links from a resource to one parent, in order.
+func (l *Links) Between(child, parent string) (all []Link) {
+	if value, ok := l.orEmpty().index.Get(child, parent); ok {
+		for _, limits := range limitList(value).all() {
+			all = append(all, Link{child, parent, limits})
+		}
+	}
+	return all
+}
+
+// Of yields the links of exactly this resource, in order.
+func (l *Links) Of(child string) iter.Seq[Link] {
+	return func(yield func(Link) bool) { yieldFrom(&l.orEmpty().index, child, Link{}, yield) }
 }
 
 // ChildrenBelow yields the resources that have parents and whose path is below the given one, in order, starting after a resource.
 func (l *Links) ChildrenBelow(uri, after string) iter.Seq[string] {
+	return childrenBelow(&l.orEmpty().index, uri, after)
+}
+
+func childrenBelow(x *index.Index, uri, after string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		prefix := strings.TrimSuffix(uri, "/") + "/"
-		l.orEmpty().index.Principals(max(prefix, after))(func(child string) bool { return strings.HasPrefix(child, prefix) && yield(child) })
+		x.Principals(max(prefix, after))(func(child string) bool { return strings.HasPrefix(child, prefix) && yield(child) })
 	}
 }
 
 // From yields the links whose child is on or below a resource, in order, starting after one of them.
 func (l *Links) From(uri string, after Link) iter.Seq[Link] {
+	return linksFrom(&l.orEmpty().index, uri, after)
+}
+
+// Limited is LimitedFrom for the root.
+func (l *Links) Limited(after Link) iter.Seq[Link] { return l.LimitedFrom("/", after) }
+
+// LimitedFrom is From for the links that have limits.
+func (l *Links) LimitedFrom(uri string, after Link) iter.Seq[Link] {
+	x := &noLinks.index
+	if l.HasLimited() {
+		x = &l.limited.index
+	}
+	return base.Where(linksFrom(x, uri, after), func(link Link) bool { return !link.Limits.IsZero() })
+}
+
+func linksFrom(x *index.Index, uri string, after Link) iter.Seq[Link] {
 	return func(yield func(Link) bool) {
-		of := func(child, after string) bool {
-			for parent := range l.orEmpty().index.Held(child, after) {
-				if !yield(Link{child, parent}) {
-					return false
-				}
-			}
-			return true
-		}
-		if of(cmp.Or(after.Child, uri), after.Parent) {
-			l.ChildrenBelow(uri, after.Child)(func(child string) bool { return of(child, "") })
+		if yieldRest(x, after, yield) && yieldFrom(x, cmp.Or(after.Child, uri), after, yield) {
+			childrenBelow(x, uri, after.Child)(func(child string) bool { return yieldFrom(x, child, Link{}, yield) })
 		}
 	}
 }
@@ -188,8 +173,51 @@ func (l *Links) From(uri string, after Link) iter.Seq[Link] {
 // To yields the links whose parent is on or below a resource, by parent and child, starting after one of them.
 func (l *Links) To(uri string, after Link) iter.Seq[Link] {
 	return func(yield func(Link) bool) {
-		l.orEmpty().index.WithinAfter(uri, index.Grant{Principal: after.Child, Pattern: after.Parent})(func(parent, child string) bool {
-			return yield(Link{child, parent})
+		x := &l.orEmpty().index
+		if !yieldRest(x, after, yield) {
+			return
+		}
+		x.WithinAfter(uri, index.Grant{Principal: after.Child, Pattern: after.Parent})(func(parent, child string) bool {
+			return yieldEach(child, parent, l.limitsBetween(child, parent), yield)
 		})
 	}
+}
+
+// limitsBetween returns the limits of the links between two resources, which must be linked.
+func (l *Links) limitsBetween(child, parent string) limitList {
+	if l.limited == nil {
+		return ""
+	}
+	value, _ := l.limited.index.Get(child, parent)
+	return limitList(value)
+}
+
+// yieldFrom yields the links of a child to the parents after that of a link. Like the next two, it reports whether to continue.
+func yieldFrom(x *index.Index, child string, after Link, yield func(Link) bool) bool {
+	for parent, value := range x.Held(child, after.Parent) {
+		if !yieldEach(child, parent, limitList(value), yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// yieldRest yields the links that follow one between the same two resources.
+func yieldRest(x *index.Index, after Link, yield func(Link) bool) bool {
+	if after.Parent == "" {
+		return true
+	}
+	value, _ := x.Get(after.Child, after.Parent)
+	return yieldEach(after.Child, after.Parent, limitList(value), func(link Link) bool {
+		return link.Limits.compare(after.Limits) <= 0 || yield(link)
+	})
+}
+
+func yieldEach(child, parent string, list limitList, yield func(Link) bool) bool {
+	for i := range list.len() {
+		if !yield(Link{child, parent, list.at(i)}) {
+			return false
+		}
+	}
+	return true
 }

@@ -45,6 +45,11 @@ func IsUndeleted(c *Change) bool { return c.undeleted }
 // IsUndeletion reports whether a created permission or role is back in the roles and grants that had it. A split is none.
 func (c *Change) IsUndeletion() bool { return c.undeleted && c.Like == "" }
 
+// IsLimitedLink reports whether the change is about a link that has limits, or that expires before or after it.
+func (c *Change) IsLimitedLink() bool {
+	return c.Type == TypeLink && (c.Grant.HoldsAnything() || c.Until != 0 || c.Before.Until != 0)
+}
+
 // ChangedRequirements returns the required permissions in the requirements that a permission gained or lost.
 func (c *Change) ChangedRequirements() (all []project.RequiredPermission) {
 	if c.Requirements == c.Before.Requirements {
@@ -124,7 +129,8 @@ const (
 	TypePushedGroup RecordType = "pushed group"
 	// TypePushedMembership is a provisioned membership, with the fields of TypeMembership.
 	TypePushedMembership RecordType = "pushed membership"
-	// TypeLink is a link from a resource to a parent, which is linked and unlinked. Grant has the child, and Content the parent.
+	// TypeLink is a link from a resource to a parent, which is linked and unlinked, and updated if its expiry changes. Grant has the
+	// child and, as its only permission and role, the limits. Content has the parent and the expiry.
 	TypeLink RecordType = "link"
 	// TypeDisplayName is the display name of a resource, which is created, updated and deleted. Grant has the resource.
 	TypeDisplayName RecordType = "display name"

@@ -9,7 +9,8 @@ type Record struct {
 	Type RecordType
 	Who  string // the principal, or the parent of a link
 	On   string // the resource, or the group
-	ID   ID     // of the permission, role or key
+	ID   ID     // of the permission, role or key; of a link, its role
+	Pass ID     // of a link
 }
 
 // Hash identifies the record in the history. It is 64-bit FNV-1a, and a part of level 24, so it never changes.
@@ -20,6 +21,11 @@ func (r Record) Hash(project ID) uint64 {
 			hash = (hash ^ uint64(text[i])) * 1099511628211
 		}
 		hash *= 1099511628211 // as for a zero byte, which no name has
+	}
+	if r.Pass != (ID{}) {
+		for _, b := range r.Pass {
+			hash = (hash ^ uint64(b)) * 1099511628211
+		}
 	}
 	return hash
 }
@@ -33,6 +39,14 @@ func (c *Change) Records() iter.Seq[Record] {
 			r.On = c.Name
 		case TypeLink:
 			r.Who = c.Parent
+			for _, pass := range c.Grant.Permissions {
+				r.Pass = pass.ID
+			}
+			for _, role := range c.Grant.Roles {
+				r.ID = role.ID
+			}
+			yield(r)
+			return
 		}
 		for _, p := range c.Grant.Permissions {
 			if r.ID = p.ID; !yield(r) {

@@ -36,10 +36,15 @@ type Record struct {
 	Name string `msgpack:"name,omitempty"`
 	// IsRole means that a grant names a role.
 	IsRole bool `msgpack:"is_role,omitempty"`
+	// HoldersOf and UpTo are the pass and the role of a link. Patterns ignore them, so a mapping owns all links between two resources.
+	HoldersOf string `msgpack:"holders_of,omitempty"`
+	UpTo      string `msgpack:"up_to,omitempty"`
 }
 
 // Bytes returns the length of its texts.
-func (r Record) Bytes() int { return len(r.Kind) + len(r.Principal) + len(r.Resource) + len(r.Name) }
+func (r Record) Bytes() int {
+	return len(r.Kind) + len(r.Principal) + len(r.Resource) + len(r.Name) + len(r.HoldersOf) + len(r.UpTo)
+}
 
 // IsRestriction reports whether the record takes access away.
 func (r Record) IsRestriction() bool {

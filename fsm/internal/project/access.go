@@ -24,11 +24,11 @@ type Source struct {
 const maxNamed = 10_000
 
 // Giving yields the grants that give the subject a permission on the canonical URI, those of the nearest groups first. A nil permission
-// matches any. It yields none that a stop blocks, or whose requirements are not met. If there are too many grants to examine or to return,
-// it yields an error.
+// matches any. It yields none that a stop or a link's limit blocks, or whose requirements are not met. If there are too many grants to
+// examine or to return, it yields an error.
 func (p *Project) Giving(who Subject, uri string, wanted *Permission) iter.Seq2[Source, error] {
 	return func(yield func(Source, error) bool) {
-		stopped := p.WithStopsOf(who.Principal, wanted)
+		stopped := p.WithRestrictionsOf(who, wanted)
 		if stopped.IsBlocked(uri) {
 			return
 		}
@@ -65,7 +65,7 @@ func (h *holders) giving(ancestry eval.Ancestry, wanted *Permission) iter.Seq2[r
 					return true
 				}
 				if !r.isRepeated {
-					by.Groups, by.Links = h.path(i), ancestry.Chain(r.ancestor)
+					by.Groups, by.Links = h.path(i), ancestry.Chain(r.ancestor, p.links)
 					by.Ways = p.waysOf(&h.who, by.Roles, wanted)
 					named += len(by.Permissions) + len(by.Roles) + len(by.Links)/8
 					p.budget.Spend(len(by.Links))

@@ -121,6 +121,7 @@ type Checker struct {
 
 	actor    *Checker // for the subject's actor
 	required *Checker // for the subject's requirements, if other holders count for them
+	gate     *gate    // of who, if a check has needed it
 }
 
 // findGroups sets c.groups.
@@ -128,8 +129,12 @@ func (c *Checker) findGroups(who *Subject) {
 	c.groups = c.project.initHolders(spareHolders.Get().(*holders), *who)
 }
 
-// release returns c.groups to the pool.
+// release returns c.groups and c.gate to their pools.
 func (c *Checker) release() {
+	if c.gate != nil {
+		c.gate.release()
+		c.gate = nil
+	}
 	if c.groups != nil {
 		*c.groups = holders{} // or they would retain an old state
 		spareHolders.Put(c.groups)
@@ -266,6 +271,9 @@ func (c *Checker) markGranted(who *Subject, uri string, want []eval.Wanted, held
 
 // markLinked is a function of its own so that a check without links does not clear the space for ancestors.
 func (c *Checker) markLinked(who *Subject, uri string, want []eval.Wanted, held []bool, missing int, used func(holder, uri string)) (count int, ok bool) {
+	if c.project.links.HasLimited() {
+		return c.markLimited(who, uri, eval.Barrier{}, want, held, missing, used)
+	}
 	var space [12]eval.Ancestor // enough for most checks, without an allocation
 	return c.markInherited(who, c.project.ancestry(space[:0], uri, who.Parents), want, held, missing, used)
 }

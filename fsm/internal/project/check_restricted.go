@@ -150,7 +150,16 @@ func (c *Checker) markUnstopped(
 	var space [12]eval.Ancestor
 	barrier, graph := p.barrierOf(who.Principal, eval.Any), p.graph(who.Parents)
 	graph.Barrier.Stops = nil
-	if ancestry := graph.Ancestors(space[:0], uri); !barrier.Touches(ancestry, p.budget) {
+	ancestry := graph.Ancestors(space[:0], uri)
+	nearStop = barrier.Touches(ancestry, p.budget)
+	if p.links.HasLimited() {
+		if !nearStop {
+			barrier.Stops = nil
+		}
+		count, ok = c.markLimited(who, uri, barrier, want, held, missing, used)
+		return count, nearStop, ok
+	}
+	if !nearStop {
 		count, ok = c.markInherited(who, ancestry, want, held, missing, used)
 		return count, false, ok
 	}

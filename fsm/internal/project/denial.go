@@ -12,7 +12,7 @@ import (
 // A DenialReason says why a check was denied.
 type DenialReason = eval.DenialReason
 
-// These are the reasons. If several are true, the first is reported, except that the last two come right after DeniedStopped.
+// These are the reasons. If several are true, the first is reported, except that the last three come right after DeniedStopped.
 const (
 	DeniedNoSuchPermission  = eval.NoSuchPermission
 	DeniedStopped           = eval.Stopped
@@ -22,6 +22,7 @@ const (
 	DeniedNotHeld           = eval.NotHeld
 	DeniedStoppedOnResource = eval.StoppedOnResource
 	DeniedRequirementNotMet = eval.RequirementNotMet
+	LinkLimited             = eval.LinkLimited
 )
 
 // A Denial says why a subject does not have a permission on a resource, and which grants come closest.
@@ -44,6 +45,8 @@ type Denial struct {
 	Requirement *Term
 	Clause      Clause  // Requirement and its alternatives
 	Blocked     *Source // a grant that would give the permission without either; may be nil
+	// BlockingLink is the link for LinkLimited, unless it is redacted.
+	BlockingLink *BlockingLink
 	// SearchedBelow is set if Reason and HeldOn describe only this subtree, because the subject has too many groups in other scopes.
 	SearchedBelow string
 }
@@ -234,7 +237,7 @@ func (p *Project) ChainEnds(uri string, requested *RequestLinks, most int) (ends
 	all, graph := p.ancestry(nil, uri, requested), p.graph(requested)
 	for i := 1; i < len(all) && len(ends) < most; i++ {
 		if !graph.HasParents(all[i]) && !p.redaction.hides(all[i].URI) {
-			ends = append(ends, ChainEnd{all[i].URI, all.Chain(i)})
+			ends = append(ends, ChainEnd{all[i].URI, all.Chain(i, p.links)})
 		}
 	}
 	return ends

@@ -128,8 +128,12 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	for uri := range p.ClosedBelow("/", "") {
 		d.Add("closed", []byte(uri))
 	}
-	for link := range p.LinksFrom("/", Link{}) {
-		d.Add("link", []byte(link.Child), []byte(link.Parent))
+	for link := range p.links.From("/", Link{}) {
+		if until := p.LinkEnd(link); until != 0 || !link.Limits.IsZero() {
+			d.Add("limited link", []byte(link.Child), []byte(link.Parent), fmt.Appendln(nil, link.Limits, until))
+		} else {
+			d.Add("link", []byte(link.Child), []byte(link.Parent))
+		}
 	}
 	for r := range p.NamedResources("/", "") {
 		d.Add("display name", []byte(r.URI), []byte(r.Name))

@@ -86,5 +86,15 @@ func (d *Draft) IsHarmless(link Link) bool { return d.linkAdder.IsHarmless(d.lin
 // NoteAncestry records that so many links lead upwards from a resource, which is within the limit.
 func (d *Draft) NoteAncestry(uri string, links int) { d.linkAdder.NoteAncestry(d.links, uri, links) }
 
-// RemoveLinks removes stored links.
-func (d *Draft) RemoveLinks(links []Link) { d.links = d.links.Change(links, nil) }
+// RemoveLinks removes stored links, with their expiries.
+func (d *Draft) RemoveLinks(links []Link) {
+	d.links = d.links.Change(links, nil)
+	d.ForgetLinkExpiries(links)
+}
+
+// ForgetLinkExpiries removes the expiries of links that are gone.
+func (d *Draft) ForgetLinkExpiries(links []Link) {
+	for i := 0; i < len(links) && d.HasEnds(); i++ {
+		d.SetExpiry(LinkExpiry(links[i]), 0)
+	}
+}

@@ -6,10 +6,15 @@ import (
 	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
-// IsRestricted reports whether access to a permission can be less than its grants say, because of requirements or stops on resources. A nil
-// permission stands for any.
+// IsRestricted reports whether access to a permission can be less than its grants say, because of requirements, stops on resources or
+// the limits of links. A nil permission stands for any.
 func (p *Project) IsRestricted(wanted *Permission) bool {
-	return p.resourceStops != nil || wanted == nil && p.requirements != nil || wanted != nil && p.requirements.of(wanted.number) != nil
+	return p.restrictsLinks() || p.IsRequiring(wanted)
+}
+
+// IsRequiring reports whether a permission has requirements. A nil permission stands for any.
+func (p *Project) IsRequiring(wanted *Permission) bool {
+	return wanted == nil && p.requirements != nil || wanted != nil && p.requirements.of(wanted.number) != nil
 }
 
 // whole returns the project as a check sees it, whatever one read hides.
@@ -52,22 +57,25 @@ func (p *Project) effectiveOn(who Subject, uri string, wanted *Permission) func(
 	}
 }
 
-// restriction returns the reason why a stop on a resource or a requirement denies the subject a permission, if one does.
+// firstGiving returns the first result of Giving, or nil.
+func (p *Project) firstGiving(who Subject, uri string, wanted *Permission) *Source {
+	for by, err := range p.Giving(who, uri, wanted) {
+		if err == nil {
+			return &by
+		}
+	}
+	return nil
+}
+
+// restriction returns the reason why a requirement, a stop on a resource or the limit of a link denies the subject a permission, if one
+// does.
 func (p *Project) restriction(who Subject, uri string, wanted *Permission) (d Denial, found bool) {
 	if !p.IsRestricted(wanted) {
 		return d, false
 	}
-	first := func(in *Project) *Source {
-		for by, err := range in.Giving(who, uri, wanted) {
-			if err == nil {
-				return &by
-			}
-		}
-		return nil
-	}
-	granting, stopped := p.WithoutRequirements(), p.WithStopsOf(who.Principal, wanted)
+	granting := p.WithoutRequirements()
 	if granting.whole().Allows(who, uri, wanted) {
-		d.Reason, d.Blocked = DeniedRequirementNotMet, first(granting)
+		d.Reason, d.Blocked = DeniedRequirementNotMet, granting.firstGiving(who, uri, wanted)
 		for _, c := range p.Clauses(wanted) {
 			if !c.isMet(granting.whole(), who.Required(), uri) {
 				d.Requirement, d.Clause = &c[0], c
@@ -76,15 +84,28 @@ func (p *Project) restriction(who Subject, uri string, wanted *Permission) (d De
 		}
 		return Denial{}, false
 	}
+	if d, found = granting.stopping(who, uri, wanted); found || !p.links.HasLimited() {
+		return d, found
+	}
+	link, found := granting.blockingLink(who, uri, wanted)
+	return Denial{Reason: LinkLimited, BlockingLink: link}, found
+}
+
+// stopping is restriction for stops.
+func (p *Project) stopping(who Subject, uri string, wanted *Permission) (d Denial, found bool) {
 	if p.resourceStops == nil {
 		return d, false
 	}
-	unstopped := granting.WithoutResourceStops()
-	d.Reason, d.Blocked, d.Stop = DeniedStoppedOnResource, first(unstopped), stopped.blockingStop(uri)
+	stopped, unstopped := p.WithRestrictionsOf(who, wanted), p.WithoutResourceStops()
+	d.Reason, d.Blocked, d.Stop = DeniedStoppedOnResource, unstopped.firstGiving(who, uri, wanted), stopped.blockingStop(uri)
 	if d.Stop == nil && d.Blocked != nil {
 		for _, link := range d.Blocked.Links {
-			if stop := stopped.blockingStop(link.Parent); stop != nil {
-				if !p.redaction.hides(link.Parent) {
+			stop, on := stopped.blockingStop(link.Parent), link.Parent
+			if pass, _ := p.LimitsOf(link); stop == nil && pass != nil {
+				stop, on = p.WithRestrictionsOf(who, pass).blockingStop(link.Child), link.Child
+			}
+			if stop != nil {
+				if !p.redaction.hides(on) {
 					d.Stop = stop
 				}
 				break

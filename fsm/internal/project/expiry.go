@@ -14,20 +14,21 @@ import (
 // MaxExpiry is the last moment of the year 9999, in Unix milliseconds.
 const MaxExpiry = 253_402_300_799_999
 
-// expiries say when the grants, memberships and keys of a project expire. They are stored separately, so that a check never reads them.
+// expiries say when the grants, memberships, links and keys of a project expire. They are stored separately, so a check never reads them.
 type expiries struct {
 	times base.OrderedMap[*int64] // by what expires
 	queue base.OrderedSet         // of QueueKeys
 	bytes int64
 }
 
-// An ExpiryName names what expires: a permission or role of a grant, a membership, or a key.
+// An ExpiryName names what expires: a permission or role of a grant, a membership, a link, or a key.
 type ExpiryName string
 
 // The first byte of an ExpiryName.
 const (
 	GrantTag      = 'g'
 	KeyTag        = 'k'
+	LinkTag       = 'l'
 	MembershipTag = 'm'
 )
 

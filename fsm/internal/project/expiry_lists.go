@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// An Ending is something that expires: a permission or role of a grant, a membership, or a key.
+// An Ending is something that expires: a permission or role of a grant, a membership, a link, or a key.
 type Ending struct {
 	Time       int64 // in Unix milliseconds
 	Principal  string
@@ -16,6 +16,7 @@ type Ending struct {
 	Permission *Permission // of the grant, unless it is a role
 	Role       *Role
 	Group      string // of the membership
+	Link       Link   // its Child is empty for anything else
 	Key        *Key
 	Place      string // its position in the list, for pagination
 }
@@ -51,6 +52,9 @@ func (p *Project) resolveExpiry(name ExpiryName) (e Ending, ok bool) {
 			e.Permission, ok = p.permissions.ByNumber(n)
 		}
 		return e, ok && !p.isDeletedGroup(e.Principal)
+	case LinkTag:
+		e.Link = name.Link()
+		return e, !p.isHidden(e.Link.Limits)
 	case MembershipTag:
 		e.Principal, e.Group = name.Membership()
 		return e, !p.isDeletedGroup(e.Principal) && !p.isDeletedGroup(e.Group)
@@ -109,7 +113,7 @@ func earlier(a, b int64) int64 {
 func IsLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || until > expiry) }
 
 // SourceEnd returns when a principal's access through a source expires, or 0 if it does not. That is when the last permission or role of
-// the grant expires, or the first membership in the chain.
+// the grant expires, or the first membership or link in the chains.
 func (p *Project) SourceEnd(principal string, by Source) (expiry int64) {
 	if !p.HasEnds() {
 		return 0
@@ -120,6 +124,9 @@ func (p *Project) SourceEnd(principal string, by Source) (expiry int64) {
 	for _, group := range by.Groups {
 		expiry = earlier(expiry, p.MembershipEnd(principal, group))
 		principal = group
+	}
+	for _, link := range by.Links {
+		expiry = earlier(expiry, p.LinkEnd(link))
 	}
 	return expiry
 }

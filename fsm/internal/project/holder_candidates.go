@@ -51,15 +51,18 @@ func (l *holderPage) candidatesAfter(after string) iter.Seq[string] {
 }
 
 // findCandidates takes the grantees of the permission. Where everyone is among them, the grantees of the next clause are candidates too, and
-// so on. Of the remaining clauses it takes only groups, which may be partial.
+// so on. Of the remaining clauses it takes only groups, which may be partial. The passes of links count as a last clause.
 func (l *holderPage) findCandidates() *candidates {
 	p, all, start := l.project, map[string]bool{}, l.project.budget.Used()
 	named := slices.DeleteFunc(slices.Clone(l.users), func(user string) bool { return IsGroup(user) || (&Subject{Principal: user}).validate() != nil })
 	hasRoom := func() bool { return p.budget.Used()-start+SortSteps*len(all) < maxCandidateSteps && p.budget.Spend(1) }
 	expanded, needsUsers := map[string]bool{}, true
-	for _, clause := range l.placedClauses() {
-		toEveryone := slices.ContainsFunc(clause, placedTerm.hasConditions)
-		for t, g := range l.granteesOfAny(clause, needsUsers) {
+	for _, clause := range append(l.placedClauses(), nil) {
+		toEveryone, grantees := slices.ContainsFunc(clause, placedTerm.hasConditions), l.granteesOfAny(clause, needsUsers)
+		if clause == nil {
+			toEveryone, grantees = true, l.granteesOfPasses
+		}
+		for t, g := range grantees {
 			if !hasRoom() {
 				return &candidates{sorted: named, isLarge: true}
 			}

@@ -10,8 +10,8 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A HolderList lists who has a permission that is subject to requirements, stops or an actor. Then a grantee need not have it, and a member
-// can have it although none of its groups does. So the list goes through candidates by name, with an Intersection for each.
+// A HolderList lists who has a permission that is subject to requirements, stops, limited links or an actor. Then a grantee need not have
+// it, and a member can have it although none of its groups does. So the list goes through candidates by name, with an Intersection for each.
 //
 // A principal is listed where its own grants take effect, or with Expand those of its groups too. It is also listed wherever else it has
 // the permission, unless an entry for one of its groups or for everyone says so.
@@ -82,11 +82,12 @@ func (l *HolderList) After(p *Project, place string) iter.Seq[HolderStep] {
 // A holderPage has what one page of a HolderList caches.
 type holderPage struct {
 	*HolderList
-	project *Project
-	terms   []Term
-	clauses []Clause
-	users   NamedUsers
-	covers  map[[2]string]*Holding // by group and place, up to maxKept; nil if the group lacks the permission
+	project  *Project
+	terms    []Term
+	clauses  []Clause
+	users    NamedUsers
+	covers   map[[2]string]*Holding // by group and place, up to maxKept; nil if the group lacks the permission
+	withPass []Link                 // the result of passLinks
 }
 
 // subject returns a principal with all its groups, or for ownPart as the list sees it.
@@ -157,7 +158,8 @@ func (l *holderPage) entries(access *Intersection, after string) iter.Seq2[strin
 // mayHaveMore reports whether a principal can have access that neither its own entries show, nor those of its groups.
 func (l *holderPage) mayHaveMore(principal string) bool {
 	return principal != base.Everyone &&
-		(l.hasRequirements() || slices.Contains(l.users, principal) || l.project.resourceStops.orEmpty().index.Has(principal))
+		(l.hasRequirements() || l.project.links.HasPasses() || slices.Contains(l.users, principal) ||
+			l.project.resourceStops.orEmpty().index.Has(principal))
 }
 
 // isCovered reports whether other entries of the list already say that a principal has a holding.
@@ -337,10 +339,14 @@ func (p *Project) isHolder(who Subject, group string) bool {
 
 // isPartial reports whether a group meets one of the terms, or was granted the permission, somewhere where other grants can add to that.
 func (l *holderPage) isPartial(group string) bool {
-	if !l.hasRequirements() || l.Wanted != nil && !slices.ContainsFunc(l.terms, l.dependsOnMember) {
+	requiresMore := l.hasRequirements() && (l.Wanted == nil || slices.ContainsFunc(l.terms, l.dependsOnMember))
+	if !requiresMore && !l.project.links.HasPasses() {
 		return false
 	}
-	p, who := l.project.WithoutRequirements(), l.subject(group, otherPart)
+	if l.opensLink(group) {
+		return true
+	}
+	p, who := l.project.WithoutRequirements().WithoutPasses(), l.subject(group, otherPart)
 	who.Actor, who.WithoutEveryone = "", true
 	for _, t := range slices.Concat(l.placedClauses()...) {
 		if t.hasConditions() {

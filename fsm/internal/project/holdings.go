@@ -51,7 +51,7 @@ type Holdings struct {
 	lastGives bool          // whether it gives the permission
 	holders   *holders      // of the last principal, if they are so few that examining each is fastest
 	ancestry  eval.Ancestry // of the last holding
-	stopped   *Project      // with the stops of the last principal
+	stopped   *Project      // with the restrictions of the last principal
 
 	// These caches have at most maxKept entries.
 	givers map[[2]string]givers   // by pattern and class
@@ -218,8 +218,8 @@ func (l *Holdings) holdersOf(principal, uri string, by index.Grant) (_ *holders,
 	if principal != l.subject.Principal {
 		l.subject.Principal = principal
 		l.holders = l.fewHolders()
-		if l.project.resourceStops != nil {
-			l.stopped, l.ancestry = l.project.WithStopsOf(principal, l.wanted), l.ancestry[:0]
+		if l.project.restrictsLinks() {
+			l.stopped, l.ancestry = l.project.WithRestrictionsOf(l.subject, l.wanted), l.ancestry[:0]
 		}
 	}
 	if l.stopped.IsBlocked(uri) {

@@ -258,7 +258,7 @@ func (s search) throughTerm(i int, t Term, outer Holding, path, after position) 
 	}
 	isAny := i == 0 && t.Permission == nil && s.first.IsRestricted(nil)
 	if isAny { // what is restricted depends on the permission
-		p = p.WithoutRequirements().WithoutResourceStops()
+		p = p.WithoutRequirements().WithoutResourceStops().WithoutLimits()
 	}
 	holdings := p.Holdings(f.who, descendants.URI, t.Permission)
 	visit := func(g Grantee, after position) bool {

@@ -16,7 +16,7 @@ func (s search) fromAny(h Holding, here, after position) bool {
 		roots = slices.Insert(roots, 0, eval.Plain(h.URI))
 	}
 	var permissions []*Permission
-	if roots = slices.DeleteFunc(roots, s.rest.WithStopsOf(h.Principal, nil).IsBlocked); len(roots) > 0 {
+	if roots = slices.DeleteFunc(roots, s.rest.WithRestrictionsOf(Subject{Principal: h.Principal}, nil).IsBlocked); len(roots) > 0 {
 		permissions = s.permissionsIn(h.By)
 	}
 	for _, root := range roots {

@@ -103,23 +103,30 @@ func (r *RequestLinks) children() (all []string) {
 	return all
 }
 
-// LinkCount returns the number of stored links.
+// LinkCount returns the number of pairs of resources with stored links.
 func (p *Project) LinkCount() int { return p.links.Len() }
 
-// HasLink reports whether a link is stored.
-func (p *Project) HasLink(link Link) bool { return p.links.Has(link) }
+// HasLink reports whether a link with exactly these limits is stored.
+func (p *Project) HasLink(link Link) bool { return p.links.Has(link) && !p.isHidden(link.Limits) }
 
-// Parents returns the stored parents of exactly this canonical URI, in order.
-func (p *Project) Parents(uri string) []string { return p.links.Parents(uri) }
+// Parents returns the stored parents of exactly this canonical URI, in order, whatever the limits of their links are.
+func (p *Project) Parents(uri string) (all []string) {
+	for link := range p.links.Of(uri) {
+		if !p.isHidden(link.Limits) {
+			all = append(all, link.Parent)
+		}
+	}
+	return slices.Compact(all)
+}
 
 // LinksFrom yields the stored links whose child is on the canonical URI or below it, by child and parent, starting after one of them.
 func (p *Project) LinksFrom(uri string, after Link) iter.Seq[Link] {
-	return Metered(p, HoldingSteps, p.links.From(uri, after))
+	return p.visible(Metered(p, HoldingSteps, p.links.From(uri, after)))
 }
 
 // LinksTo yields the stored links whose parent is on the canonical URI or below it, by parent and child, starting after one of them.
 func (p *Project) LinksTo(uri string, after Link) iter.Seq[Link] {
-	return Metered(p, LookSteps, p.links.To(uri, after))
+	return p.visible(Metered(p, LookSteps, p.links.To(uri, after)))
 }
 
 // followsLinks reports whether a request can have any links to follow.
@@ -134,9 +141,9 @@ func (p *Project) ancestry(space eval.Ancestry, uri string, requested *RequestLi
 
 // graph must be inlined, or a check allocates.
 func (p *Project) graph(requested *RequestLinks) *eval.Graph {
-	g := &eval.Graph{Closed: p.closed, Stored: p.links, Requested: requested.All(), Budget: p.budget}
+	g := &eval.Graph{Closed: p.closed, Stored: p.links, Requested: requested.All(), Gate: (*projectGate)(p), Budget: p.budget}
 	if p.barrier != nil {
-		g.Barrier = *p.barrier
+		g.Barrier = p.barrier.stops
 	}
 	return g
 }
@@ -164,7 +171,7 @@ func (p *Project) walkAncestry(all eval.Ancestry, principal string, yield func(r
 }
 
 // Ancestors returns the resources that the canonical URI inherits from through links, except redacted ones. A grant that applies to one
-// of them applies to the URI.
+// of them applies to the URI, unless a link has limits: only after WithRestrictionsOf does it stop at those.
 func (p *Project) Ancestors(uri string, requested *RequestLinks) (all []string) {
 	if !p.followsLinks(requested) {
 		return nil
@@ -241,7 +248,11 @@ func (p *Project) WithRedaction(r *Redaction) *Project {
 
 // RequireNoLinks fails if a link has an end on or below a resource. A path move works in parts, so it could not keep links consistent.
 func (p View) RequireNoLinks(uri string) *Error {
-	if hasAny(p.links.From(uri, Link{})) || hasAny(p.links.To(uri, Link{})) {
+	links := base.Chained(p.links.From(uri, Link{}), p.links.To(uri, Link{}))
+	for link := range links {
+		if p.IsHiddenLink(link) { // no list has it
+			return base.HiddenLinkMoved.With(base.Excerpt(uri))
+		}
 		return base.LinksMoved.With(base.Excerpt(uri))
 	}
 	return nil

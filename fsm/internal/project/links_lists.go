@@ -42,7 +42,7 @@ func (p *Project) ancestorsOutside(uris []string, requested *RequestLinks, group
 		return nil, true
 	}
 	graph, left, seen := p.graph(requested), linksPerMembership*groups, map[string]bool{}
-	graph.Barrier = eval.Barrier{}
+	graph.Barrier, graph.Gate = eval.Barrier{}, nil
 	isInside := func(uri string) bool {
 		return slices.ContainsFunc(uris, func(subtree string) bool { return index.Covers(subtree, uri) })
 	}
@@ -154,7 +154,7 @@ func (p *Project) ChainTo(pattern, uri string, requested *RequestLinks) (links [
 	all := p.ancestry(nil, uri, requested)
 	for i, a := range all {
 		if index.Covers(pattern, a.URI) && eval.Counts(pattern, a.Closed) && (i == 0 || !p.redaction.hides(a.URI)) {
-			return all.Chain(i), true
+			return all.Chain(i, p.links), true
 		}
 	}
 	return nil, false
@@ -226,6 +226,9 @@ func (d *Descendants) Reuse(result any) { d.found = result.(*descendants) }
 const maxLookedPerPage = 20_000
 
 func (d *Descendants) find(p *Project) *descendants {
+	if p.links.HasLimited() {
+		p = p.WithRestrictionsOf(d.Subject, d.Wanted)
+	}
 	search := descent{project: p, uri: d.URI, requested: d.Subject.Parents, most: maxLookedPerPage}
 	if d.IsReused {
 		search.most = maxSurveyed

@@ -59,7 +59,7 @@ type Project struct {
 	budget         *eval.Budget  // limits one read; nil in a published state
 	members        *memberFilter // of one read; nil in a published state
 	redaction      *Redaction    // likewise
-	barrier        *eval.Barrier // likewise
+	barrier        *barrier      // likewise
 	roleIndexes
 }
 

@@ -68,7 +68,7 @@ type Classifier func(alternatives [][]Condition) int
 // Reach returns where the subject's principal has a permission on and below some canonical URIs, by class. The permission is held wherever a
 // grant on one of the returned patterns would apply by its path. Some patterns may be outside of them. It ignores the subject's actor,
 // values and parents. It evaluates one term, so it fails unless the caller takes care of requirements (WithoutRequirements) and of stops
-// (WithStopsOf, IsBlocked, BlockedBelow).
+// and the limits of links (WithRestrictionsOf, IsBlocked, BlockedBelow).
 func (p *Project) Reach(who Subject, uris []string, wanted *Permission, classify Classifier) ([][]string, error) {
 	return p.ReachUsing(who, uris, wanted, classify, nil, nil)
 }
@@ -78,8 +78,11 @@ func (p *Project) Reach(who Subject, uris []string, wanted *Permission, classify
 func (p *Project) ReachUsing(
 	who Subject, uris []string, wanted *Permission, classify Classifier, matters func(pattern string) bool, used func(holder, uri string),
 ) ([][]string, error) {
-	if p.requirements.of(wanted.number) != nil || p.resourceStops != nil && p.barrier == nil {
+	if p.requirements.of(wanted.number) != nil || p.restrictsLinks() && p.barrier == nil {
 		return nil, base.NotOneTerm.With(wanted.Name)
+	}
+	if p.links.HasLimited() {
+		p.barrier.gate.used = used
 	}
 	r := reach{project: p, holders: slices.Collect(p.holdersIn(who, uris...).names), wanted: wanted, classify: classify, classes: map[string]int{}, used: used}
 	r.matters = func(pattern string) bool {
@@ -105,9 +108,12 @@ func (p *Project) ReachUsing(
 			if class == len(all) {
 				all = append(all, patterns)
 			} else {
-				all[class] = eval.SortPaths(append(all[class], patterns...), p.budget)
+				all[class] = append(all[class], patterns...)
 			}
 		}
+	}
+	for class := 0; len(uris) > 1 && class < len(all); class++ {
+		all[class] = eval.SortPaths(all[class], p.budget)
 	}
 	return all, nil
 }

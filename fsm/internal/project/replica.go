@@ -46,20 +46,20 @@ func (r *Replica) Grants() int { return r.project.grants.Len() }
 type ReplicaUpdate struct {
 	before *Replica
 	Replica
-	grants           indexUpdate
-	memberships      membershipUpdate
-	stops            *indexUpdate  // on resources; nil if none has changed
-	rules            *requirements // likewise
-	directories      map[*Provider]*indexUpdate
-	links            eval.LinkLoader
-	linked, unlinked []Link
+	grants      indexUpdate
+	memberships membershipUpdate
+	stops       *indexUpdate  // on resources; nil if none has changed
+	rules       *requirements // likewise
+	directories map[*Provider]*indexUpdate
+	links       eval.LinkLoader
+	linked      map[Link]bool // whether each changed link exists
 	// These say which parts are the update's own copies.
 	ownsCatalogues, ownsClosed bool
 }
 
 // Update begins an update. The replica does not change.
 func (r *Replica) Update() *ReplicaUpdate {
-	u := &ReplicaUpdate{before: r}
+	u := &ReplicaUpdate{before: r, linked: map[Link]bool{}}
 	if r != nil {
 		u.Replica = *r
 		u.grants.builder, u.memberships.builder = r.project.grants.Build(), r.project.groups.memberships.Build()
@@ -100,6 +100,8 @@ func (u *ReplicaUpdate) add(kind delta.Kind, f *delta.Fields) error {
 		return u.memberships.set(f[0], f[1], f[2] != "")
 	case delta.Link:
 		return u.addLink(f)
+	case delta.LimitedLink:
+		return u.addLimitedLink(f)
 	case delta.Closed:
 		return u.addClosed(f)
 	case delta.Requirement:
@@ -185,13 +187,16 @@ func (u *ReplicaUpdate) addItem(kind delta.Kind, f *delta.Fields) error {
 	return u.addRole(id, f)
 }
 
-// forget removes undeleted numbers from all roles and grants, some of which may have lost them on the node while they were deleted.
+// forget removes undeleted numbers from all roles, grants and links, some of which may have lost them on the node while they were deleted.
 func (u *ReplicaUpdate) forget(scope, set string) error {
 	numbers, _, err := parseSet(set)
 	if err != nil || u.before == nil {
 		return errMalformed
 	}
 	p, isGone := &u.project, among(numbers.Numbers())
+	for link := range p.linksWithRoles(cmp.Or(scope, "/"), isGone) {
+		u.linked[link] = false
+	}
 	p.grants = u.grants.index()
 	roles, grants := p.having(scope, numbers.Numbers())
 	for _, old := range slices.Collect(roles) {
@@ -269,20 +274,6 @@ func (u *ReplicaUpdate) finishRules() error {
 		return nil
 	}
 	return p.deriveRequirements(u.rules)
-}
-
-func (u *ReplicaUpdate) addLink(f *delta.Fields) error {
-	switch link, err := CanonicalLink(f[0], f[1]); {
-	case err != nil:
-		return err
-	case f[2] == "":
-		u.unlinked = append(u.unlinked, link)
-	case u.before != nil:
-		u.linked = append(u.linked, link)
-	case !u.links.Add(link):
-		return errMalformed
-	}
-	return nil
 }
 
 func (u *ReplicaUpdate) addClosed(f *delta.Fields) error {
@@ -372,11 +363,7 @@ func (u *ReplicaUpdate) Finish() (*Replica, error) {
 	for provider, memberships := range u.directories {
 		provider.memberships = memberships.index()
 	}
-	if u.before == nil {
-		p.links = u.links.Links()
-	} else if len(u.linked)+len(u.unlinked) > 0 {
-		p.links = p.links.Change(u.unlinked, u.linked)
-	}
+	u.finishLinks()
 	return new(u.Replica), nil
 }
 

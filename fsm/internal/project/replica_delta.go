@@ -69,11 +69,18 @@ func (d *DeltaRecords) Undelete(id ID) {
 	}
 }
 
-// TouchHolders touches the roles, grants and stops that have an undeleted or split permission or role, and reports whether they fit. A
-// replica cannot know them: it does not track the numbers of deleted permissions and roles.
+// TouchHolders touches the roles, grants, links and stops that have an undeleted or split permission or role, and reports whether they
+// fit. A replica cannot know them: it does not track the numbers of deleted permissions and roles.
 func (d *DeltaRecords) TouchHolders(budget *Budget) (ok bool) {
 	for scope, numbers := range d.undeleted {
-		roles, grants := d.project.WithBudget(budget).having(scope, slices.Sorted(slices.Values(numbers)))
+		p, sorted := d.project.WithBudget(budget), slices.Sorted(slices.Values(numbers))
+		roles, grants := p.having(scope, sorted)
+		for link := range p.linksWithRoles(cmp.Or(scope, "/"), among(sorted)) {
+			d.Touch(delta.Link, link.Child, link.Parent)
+			if d.IsTooLarge() {
+				return false
+			}
+		}
 		for r := range roles {
 			d.Touch(delta.DropItem, base.MapKey(r.ID), "")
 			if d.Touch(delta.Role, base.MapKey(r.ID), ""); d.IsTooLarge() {
@@ -177,6 +184,13 @@ func (w *deltaWriter) resourceStop(s StoredStop) bool {
 	return w.Add(delta.ResourceStop, s.Principal, s.URI, delta.Flag(s.All), string(s.Permissions))
 }
 
+func (w *deltaWriter) link(l Link) bool {
+	if l.Limits.IsZero() {
+		return w.Add(delta.Link, l.Child, l.Parent, delta.Flag(true))
+	}
+	return w.Add(delta.LimitedLink, l.Child, l.Parent, l.Limits.String())
+}
+
 func (w *deltaWriter) role(r *Role) bool {
 	own, includes := packed.Make(slices.Clone(r.own)), packed.Make(slices.Clone(r.includes))
 	return w.Add(delta.Role, base.MapKey(r.ID), decimal(r.number), string(own), string(includes), r.content().Conditions)
@@ -200,7 +214,7 @@ func (w *deltaWriter) whole() {
 	p.memberships().Grants(index.Grant{})(func(m index.Grant) bool {
 		return p.isDeletedGroup(m.Principal) || p.isDeletedGroup(m.Pattern) || w.Add(delta.Membership, m.Principal, m.Pattern, yes)
 	})
-	p.LinksFrom("/", Link{})(func(l Link) bool { return w.Add(delta.Link, l.Child, l.Parent, yes) })
+	p.LinksFrom("/", Link{})(w.link)
 	p.ClosedBelow("/", "")(func(uri string) bool { return w.Add(delta.Closed, uri, yes) })
 	p.Stopped("")(func(principal string) bool { return w.Add(delta.Stopped, principal, yes) })
 	base.Mapped(ViewOf(p).ResourceStopIndex().Grants(index.Grant{}), storedStop)(w.resourceStop)
@@ -240,6 +254,11 @@ func (w *deltaWriter) current(key deltaKey) {
 		w.Add(key.kind, a, b, delta.Flag(isStored && !p.isDeletedGroup(a) && !p.isDeletedGroup(b)))
 	case delta.Link:
 		w.Add(key.kind, a, b, delta.Flag(p.HasLink(Link{Child: a, Parent: b})))
+		for _, link := range p.LinksBetween(a, b) {
+			if !link.Limits.IsZero() {
+				w.link(link)
+			}
+		}
 	case delta.Closed:
 		w.Add(key.kind, a, delta.Flag(p.IsClosed(a)))
 	case delta.Stopped:

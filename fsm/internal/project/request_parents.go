@@ -149,7 +149,7 @@ func (s *ParentSearch) heldWithParents(who Subject, subtree, uri string, wanted 
 // DependsOnParents reports whether a subject may have a permission, or any, on or below the canonical URI where a list of its access has
 // none: it has a grant there, and a request's parent can meet a requirement that stored data does not.
 func (p *Project) DependsOnParents(who Subject, below string, wanted *Permission) bool {
-	if !p.WithoutResourceStops().IsRestricted(wanted) || p.isStopped(&who) {
+	if !p.IsRequiring(wanted) || p.isStopped(&who) {
 		return false
 	}
 	who.OnConditions = true // a list accounts for values in its own way

@@ -176,16 +176,32 @@ func ValidateStopped(principal string, level uint32) *Error {
 	return base.ValidatePrincipal(principal, level)
 }
 
-// WithStopsOf returns the project in which links lead only where a principal's stops for a permission let them. A nil permission stands
-// for the stops of all permissions. It affects Ancestors, ChainTo, Inheriting, Reach and IsBlocked.
-func (p *Project) WithStopsOf(principal string, wanted *Permission) *Project {
-	if p.resourceStops == nil {
+// A barrier is what blocks links in one read: the stops of a principal for a target, and the limits of the links.
+type barrier struct {
+	stops eval.Barrier
+	gate  *gate // nil if no link has limits
+}
+
+// WithRestrictionsOf returns the project in which links lead only where their limits, and a subject's stops for a permission, let them. A
+// nil permission stands for the stops of all permissions, and for any that a role passes on. It affects Ancestors, ChainTo, Inheriting,
+// Reach, Follows and IsBlocked. The result is not safe for concurrent use.
+func (p *Project) WithRestrictionsOf(who Subject, wanted *Permission) *Project {
+	if !p.restrictsLinks() {
 		return p
 	}
 	read := *p
-	read.barrier = new(p.barrierOf(principal, wanted.target()))
+	read.barrier = new(barrier)
+	if p.resourceStops != nil {
+		read.barrier.stops = p.barrierOf(who.Principal, wanted.target())
+	}
+	if p.links.HasLimited() {
+		read.barrier.gate = new(gate).init(p, &who, wanted.target())
+	}
 	return &read
 }
+
+// restrictsLinks reports whether a resource's ancestors can depend on the subject and the permission.
+func (p *Project) restrictsLinks() bool { return p.resourceStops != nil || p.links.HasLimited() }
 
 // WithoutResourceStops returns the project as it would be without stops on resources.
 func (p *Project) WithoutResourceStops() *Project {
@@ -199,30 +215,30 @@ func (p *Project) barrierOf(principal string, target eval.Target) eval.Barrier {
 	return eval.Barrier{Stops: &p.resourceStops.index, Principal: principal, Target: target}
 }
 
-// IsBlocked reports whether the canonical URI is on or below one of the stops of WithStopsOf.
+// IsBlocked reports whether the canonical URI is on or below one of the stops of WithRestrictionsOf.
 func (p *Project) IsBlocked(uri string) bool {
-	return p.barrier != nil && p.barrier.Blocks(uri, p.budget)
+	return p.barrier != nil && p.barrier.stops.Blocks(uri, p.budget)
 }
 
-// BlockedBelow returns the resources strictly below the canonical URI that have one of the stops of WithStopsOf, in order.
+// BlockedBelow returns the resources strictly below the canonical URI that have one of the stops of WithRestrictionsOf, in order.
 func (p *Project) BlockedBelow(uri string) (all []string) {
-	if p.barrier == nil {
+	if p.barrier == nil || p.resourceStops == nil {
 		return nil
 	}
-	for on, stop := range p.barrier.Within(uri, p.budget) {
-		if stop.Denies(p.barrier.Target) {
+	for on, stop := range p.barrier.stops.Within(uri, p.budget) {
+		if stop.Denies(p.barrier.stops.Target) {
 			all = append(all, on)
 		}
 	}
 	return eval.SortPaths(all, p.budget)
 }
 
-// blockingStop returns the stop of WithStopsOf that is on or above the canonical URI, with only the part that applies.
+// blockingStop returns the stop of WithRestrictionsOf that is on or above the canonical URI, with only the part that applies.
 func (p *Project) blockingStop(uri string) *ResourceStop {
-	if p.barrier == nil {
+	if p.barrier == nil || p.resourceStops == nil {
 		return nil
 	}
-	principal, on, found := p.barrier.Above(uri, p.budget)
+	principal, on, found := p.barrier.stops.Above(uri, p.budget)
 	if !found {
 		return nil
 	}

@@ -94,7 +94,9 @@ type ClosedRecord struct {
 // LinksRecord has all parents of a resource, in order.
 type LinksRecord struct {
 	URI     string   `msgpack:"uri"`
-	Parents []string `msgpack:"parents"`
+	Parents []string `msgpack:"parents"` // of the permanent links without limits
+	// Limited has the other links, in order. From level 34 on.
+	Limited []LimitedLinkRecord `msgpack:"limited,omitempty"`
 }
 
 // A DisplayNameRecord is the display name of a resource in a snapshot.
@@ -181,9 +183,7 @@ func writeCatalogue(w *codec.RecordWriter, p *Project) {
 	for uri := range p.ClosedBelow("/", "") {
 		w.Record(codec.RecordClosed, &ClosedRecord{uri})
 	}
-	for uri := range p.links.ChildrenBelow("/", "") {
-		w.Record(codec.RecordLinks, &LinksRecord{uri, p.links.Parents(uri)})
-	}
+	writeLinks(w, p)
 	for r := range p.NamedResources("/", "") {
 		w.Record(codec.RecordDisplayName, &DisplayNameRecord{r.URI, r.Name})
 	}

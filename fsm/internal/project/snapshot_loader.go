@@ -29,8 +29,7 @@ type Loader struct {
 	grants         *index.Loader // of the project
 	memberships    *membership.Loader
 	closed         []string
-	links          eval.LinkLoader
-	lastLinked     string
+	links          linkLoader
 	principalNames *index.Loader // nil if the project has none
 	expiries       expiryLoader
 	rules          ruleLoader
@@ -411,23 +410,6 @@ func (b *Loader) addClosed(r *ClosedRecord) error {
 	return nil
 }
 
-// addLinks does not search for cycles: every walk has a visited set.
-func (b *Loader) addLinks(r *LinksRecord) error {
-	if b.level < base.LevelOfLinks || b.project.IsBuiltIn() {
-		return fmt.Errorf("%q is linked in a project or level that does not support links", base.Excerpt(r.URI))
-	}
-	if len(r.Parents) == 0 || len(r.Parents) > base.MaxParentsAt(b.level) || r.URI == b.lastLinked {
-		return fmt.Errorf("%q has an invalid number of parents", base.Excerpt(r.URI))
-	}
-	b.lastLinked = r.URI
-	for _, parent := range r.Parents {
-		if link, err := CanonicalLink(r.URI, parent); err != nil || link != (Link{Child: r.URI, Parent: parent}) || !b.links.Add(link) {
-			return fmt.Errorf("invalid or misplaced link from %q to %q", base.Excerpt(r.URI), base.Excerpt(parent))
-		}
-	}
-	return nil
-}
-
 func (b *Loader) addDisplayName(r *DisplayNameRecord) error {
 	p := b.project
 	if b.level < base.LevelOfLinks || p.IsBuiltIn() {
@@ -483,6 +465,9 @@ func (b *Loader) finishProject() error {
 	if err := b.finishIndexes(); err != nil {
 		return err
 	}
+	if err := p.validatePasses(); err != nil {
+		return err
+	}
 	b.organisation.add(p)
 	b.project = nil
 	return nil
@@ -507,10 +492,10 @@ func (b *Loader) finishIndexes() error {
 	var loading sync.WaitGroup
 	defer loading.Wait()
 	loading.Go(func() {
+		b.expiries.places = append(b.expiries.places, b.links.expiries.places...)
 		p.expiries, b.expiries = b.expiries.expiries(), expiryLoader{}
 		p.closed, b.closed = eval.LoadClosed(b.closed), nil
-		p.links = b.links.Links()
-		b.links, b.lastLinked = eval.LinkLoader{}, ""
+		p.links, b.links = b.links.links.Links(), linkLoader{}
 		if b.principalNames != nil {
 			p.principalNames, b.principalNames = new(b.principalNames.Index()), nil
 		}

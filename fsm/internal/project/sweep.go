@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A sweep removes the numbers of deleted permissions and roles from roles and grants. It works
+// A sweep removes the numbers of deleted permissions and roles from roles, grants and links. It works
 // in steps of limited size, one command each, so that a large deletion does not delay other writes.
 // Reads ignore deleted numbers and need not wait for it.
 type sweep struct {
@@ -18,7 +18,8 @@ type sweep struct {
 	Roles  bool   `msgpack:"roles"`           // all roles are done
 	Stops  bool   `msgpack:"stops,omitempty"` // the stops on resources come first, and are not done. From LevelOfSplits on
 	Role   number `msgpack:"role"`            // the next one, if not
-	// The last stop or grant that is done.
+	Links  bool   `msgpack:"links,omitempty"` // the grants are done too, and the links are not. From LevelOfLimitedLinks on
+	// The last stop or grant that is done, or the child and the parent of the last links.
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
 	// Scoped runs beside the sweep of the whole project. From level 18 on.
@@ -37,8 +38,9 @@ func (s *sweep) isStarting() bool { return s.Active && !s.Roles && s.Role == 0 }
 // makes a new one.
 type scopeSweep struct {
 	Scope string   `msgpack:"scope"`
-	Roles []number `msgpack:"roles"` // that other roles may still include
-	// The last grant that is done.
+	Roles []number `msgpack:"roles"`           // that other roles may still include
+	Links bool     `msgpack:"links,omitempty"` // as in sweep
+	// The last grant that is done, or the child and the parent of the last links.
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
 }
@@ -72,8 +74,14 @@ func (h Horizon) Sweep(d *Draft, budget int, all bool) {
 	if !d.sweep.Roles {
 		budget = d.sweepRoles(budget)
 	}
-	if d.sweep.Roles && budget > 0 {
-		d.sweepGrants(budget)
+	if d.sweep.Roles && !d.sweep.Links && budget > 0 {
+		budget = d.sweepGrants(budget)
+	}
+	if d.sweep.Links && budget > 0 {
+		d.sweep.Principal, d.sweep.URI, budget = d.sweepLinks("/", d.sweep.Principal, d.sweep.URI, budget)
+		if budget > 0 {
+			d.sweep = sweep{Active: d.sweep.Again, Scoped: d.sweep.Scoped}
+		}
 	}
 }
 
@@ -239,12 +247,40 @@ func (d *Draft) sweepRoles(budget int) int {
 	return budget
 }
 
-func (d *Draft) sweepGrants(budget int) {
+// sweepGrants sweeps the next grants, and returns the rest of the budget. If there is any, the links are next.
+func (d *Draft) sweepGrants(budget int) int {
 	x, last := d.Builder.Index(), index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}
 	last, budget = d.removeDeleted(x.Grants(last), last, budget)
-	if d.sweep.Principal, d.sweep.URI = last.Principal, last.Pattern; budget > 0 {
-		d.sweep = sweep{Active: d.sweep.Again, Scoped: d.sweep.Scoped}
+	d.sweep.Principal, d.sweep.URI = last.Principal, last.Pattern
+	if budget > 0 {
+		d.sweep.Links, d.sweep.Principal, d.sweep.URI = true, "", ""
 	}
+	return budget
+}
+
+// sweepLinks removes the links on and below a resource whose role was deleted for good, starting after those between two resources. It
+// returns the last such pair that is done, and the rest of the budget. If there is any, all are done.
+func (d *Draft) sweepLinks(uri, child, parent string, budget int) (lastChild, lastParent string, left int) {
+	var found []Link
+	isDeletedForGood := d.IsDeletedForGood()
+	after := Link{Child: child, Parent: parent}
+	for link := range d.links.LimitedFrom(uri, after) {
+		if link.Child == after.Child && link.Parent == after.Parent {
+			continue
+		}
+		if budget <= 0 && (link.Child != child || link.Parent != parent) {
+			break
+		}
+		child, parent = link.Child, link.Parent
+		budget--
+		if role, ok := link.Limits.Role(); ok && isDeletedForGood(role) {
+			found = append(found, link)
+		}
+	}
+	if len(found) > 0 {
+		d.RemoveLinks(found)
+	}
+	return child, parent, budget
 }
 
 // sweepScope advances a sweep, and returns the rest of the budget. If there is any, the sweep is done.
@@ -261,9 +297,16 @@ func (d *Draft) sweepScope(s *scopeSweep, budget int) int {
 	if budget <= 0 {
 		return budget
 	}
-	last := index.Grant{Principal: s.Principal, Pattern: s.URI}
-	last, budget = d.removeDeleted(withinAfter(d.Builder.Index(), s.Scope, last), last, budget)
-	s.Principal, s.URI = last.Principal, last.Pattern
+	if !s.Links {
+		last := index.Grant{Principal: s.Principal, Pattern: s.URI}
+		last, budget = d.removeDeleted(withinAfter(d.Builder.Index(), s.Scope, last), last, budget)
+		s.Principal, s.URI = last.Principal, last.Pattern
+		if budget <= 0 {
+			return budget
+		}
+		s.Links, s.Principal, s.URI = true, "", ""
+	}
+	s.Principal, s.URI, budget = d.sweepLinks(s.Scope, s.Principal, s.URI, budget)
 	return budget
 }
 

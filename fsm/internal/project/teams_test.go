@@ -122,7 +122,7 @@ func TestCostOfTeamsInManyTenants(t *testing.T) {
 			return []any{held, isLinkedTo || p.LinkCount() == 0}
 		},
 		"list filter": func(p *fsm.Project, who fsm.Subject, tenant string) any {
-			term := p.WithoutRequirements().WithStopsOf(who.Principal, read)
+			term := p.WithoutRequirements().WithRestrictionsOf(who, read)
 			classes, err := term.Reach(who, []string{tenant}, read, func([][]fsm.Condition) int { return 0 })
 			return []any{slices.Contains(slices.Concat(classes...), tenant), err}
 		},

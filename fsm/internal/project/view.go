@@ -42,7 +42,7 @@ func (p View) Memberships() *membership.Set {
 	return &p.groups.memberships
 }
 
-// Expiries returns when grants, memberships and keys expire.
+// Expiries returns when grants, memberships, links and keys expire.
 func (p View) Expiries() *expiries { return p.expiries }
 
 // KeptDeletions returns the deleted permissions and roles that can be restored, or nil if there are none.

@@ -136,7 +136,7 @@ func (w *edgeWalk) linkedTo(from, child *template) *expression {
 			var m match
 			uri := firstSegments(link.Parent, len(child.segments))
 			isClosed := index.Covers(uri, w.project.ClosedAbove(link.Parent)) || w.project.IsClosed(link.Child)
-			if isClosed || !child.match(uri, &m) || m.depth < len(child.segments) || w.project.IsBlocked(link.Parent) {
+			if isClosed || !child.match(uri, &m) || m.depth < len(child.segments) || !w.project.Follows(link) {
 				continue
 			}
 			if inheriting := w.applying(from, append(w.project.Inheriting(link.Child), link.Child), nil); inheriting != never {

@@ -79,7 +79,7 @@ func not(e *expression) *expression {
 	return constant(e == never)
 }
 
-// and also decides the comparisons of a column that one operand fixes.
+// and also decides the comparisons of a column that one operand fixes, and intersects lists of values.
 func and(operands ...*expression) *expression {
 	e := join(accessv1.Operator_AND, always, never, operands)
 	for _, fixed := range conjuncts(e) {
@@ -87,7 +87,7 @@ func and(operands ...*expression) *expression {
 			e = join(accessv1.Operator_AND, always, never, []*expression{fixed, assuming(fixed, e)})
 		}
 	}
-	return e
+	return intersected(e)
 }
 
 // both is an AND that is not simplified, to be inspected and not returned.
@@ -103,10 +103,7 @@ func assuming(fixed, e *expression) *expression {
 		if slices.Equal(operands, e.Operands) {
 			return e
 		}
-		if e.Operator == accessv1.Operator_AND {
-			return join(e.Operator, always, never, operands)
-		}
-		return join(e.Operator, never, always, operands)
+		return rejoin(e, operands)
 	case accessv1.Operator_IN, accessv1.Operator_NOT_IN, accessv1.Operator_NOT_NULL:
 		if slices.Equal(e.Columns, fixed.Columns) {
 			return constant(slices.Contains(e.Values, fixed.Values[0]) == (e.Operator == accessv1.Operator_IN))

@@ -26,6 +26,9 @@ func (x *translation) searched() []string {
 		if x.isRequired { // which is often granted to everyone, in every tenant
 			subtrees = t.subtreesOf(x.selected)
 		}
+		if listed, ok := x.fewResources(t); ok {
+			subtrees = listed
+		}
 		for _, uri := range subtrees {
 			all[uri] = true
 		}

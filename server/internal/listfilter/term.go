@@ -11,7 +11,7 @@ import (
 
 // A term says that the principal or the actor has the wanted permission or one that it requires, or that a row meets some conditions.
 type term struct {
-	project    *fsm.Project // without requirements, and with the holder's stops for the permission
+	project    *fsm.Project // without requirements, and with the holder's restrictions for the permission
 	holder     fsm.Subject
 	permission *fsm.Permission
 	isRequired bool
@@ -50,7 +50,7 @@ func (t *Table) clausesOf(p *fsm.Project, who fsm.Subject, wanted *fsm.Permissio
 
 // termOf returns the term for a permission. ok is false if it fails for every row.
 func (t *Table) termOf(single *fsm.Project, holder fsm.Subject, required fsm.Term) (one term, ok bool) {
-	one = term{project: single.WithStopsOf(holder.Principal, required.Permission), holder: holder, permission: required.Permission}
+	one = term{project: single.WithRestrictionsOf(holder, required.Permission), holder: holder, permission: required.Permission}
 	if one.isRequired = required.RequiredBy != nil; one.isRequired {
 		one.holder = holder.Required()
 	}
@@ -132,6 +132,9 @@ func (x *translation) meetingAny(terms []term) *expression {
 // meeting narrows some rows to those that meet a term, except for the stops on their own resources.
 func (x *translation) meeting(t term, rows *expression) *expression {
 	x.term = t
+	if e, ok := x.amongListed(rows); ok {
+		return and(e, t.matched)
+	}
 	e, isDecided := x.decided()
 	if !isDecided {
 		e = x.allowed()

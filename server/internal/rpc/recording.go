@@ -22,7 +22,7 @@ func (b *boundary) compare(c *EndedCall) {
 				Principal: d.Principal, Groups: d.Groups, Permissions: d.Permissions, Resources: d.Resources, Expected: *d.Expected, Actor: d.Actor, Values: d.Values,
 			}
 			for _, link := range d.Parents {
-				check.Parents = append(check.Parents, shadow.Link(link))
+				check.Parents = append(check.Parents, shadow.Link{Child: link.Child, Parent: link.Parent})
 			}
 			b.Compared.Add(c.Caller.Organisation.ID, d.Project, check, d.Passed, c.Ended)
 		}

@@ -165,7 +165,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		resp.Omitted = convert.Omitted(v.Project.Schema(), uri, &of, v.Project.TestedValues())
 		resp.RowTypes = rowTypes(v.Project, uri, req)
 	} else if wanted, ok := v.Project.Permission(req.Permission); ok && !req.Stored && req.IncludeBelow {
-		resp.DependsOnParents = convert.OnlyTrue(v.Project.WithoutResourceStops().IsRestricted(wanted))
+		resp.DependsOnParents = convert.OnlyTrue(v.Project.IsRequiring(wanted))
 	}
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err

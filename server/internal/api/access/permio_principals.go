@@ -83,6 +83,11 @@ func (q *principalQuery) takesEffect(principal string) bool {
 	return q.whole.Allows(fsm.Subject{Principal: principal}, q.uri, q.wanted)
 }
 
+// granting returns the project in which a holder's grants count although only some of its members meet a requirement or have a pass.
+func (q *principalQuery) granting() *fsm.Project {
+	return q.Project.WithoutRequirements().WithoutPasses()
+}
+
 func (q *principalQuery) message(e entry) *permiov1.PrincipalAccess {
 	return &permiov1.PrincipalAccess{PrincipalId: e.principal, IsGroup: fsm.IsGroup(e.principal), ViaGroup: shortName(e.group), Via: q.grantsOf(e.holder())}
 }
@@ -98,14 +103,14 @@ func (q *principalQuery) scan(w *window[entry]) {
 				break
 			}
 		}
-		if !q.expand && !q.Project.HasRequirements() {
+		if !q.expand && !q.Project.HasRequirements() && !q.Project.HasLimitedLinks() {
 			continue
 		}
 		for group := range q.holders(pattern, fsm.GroupPrefix) {
 			if !fsm.IsGroup(group) || !w.work.Spend(seekSteps) {
 				break
 			}
-			if !expanded[group] && q.Project.WithoutRequirements().Allows(fsm.Subject{Principal: group, WithoutGroups: true}, q.uri, q.wanted) &&
+			if !expanded[group] && q.granting().Allows(fsm.Subject{Principal: group, WithoutGroups: true}, q.uri, q.wanted) &&
 				(q.expand || !q.takesEffect(group)) {
 				q.scanMembers(w, group, first)
 			}
@@ -153,7 +158,7 @@ func (q *principalQuery) grantsOf(holder string) []*permiov1.AccessGrant {
 		return grants
 	}
 	var sources []fsm.Source
-	for source, err := range q.Project.WithoutRequirements().Giving(fsm.Subject{Principal: holder, WithoutGroups: true}, q.uri, q.wanted) {
+	for source, err := range q.granting().Giving(fsm.Subject{Principal: holder, WithoutGroups: true}, q.uri, q.wanted) {
 		if err != nil {
 			q.err = err
 			return nil

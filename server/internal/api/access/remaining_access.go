@@ -49,8 +49,8 @@ func heldDespite(p *fsm.Project, stop fsm.ResourceStop, uri string) (held []stri
 		left = slices.Collect(p.Permissions(""))
 	}
 	defer func() { slices.Sort(held) }()
-	if stop.Principal == fsm.Everyone { // a member of a group can meet requirements that the group does not
-		return heldByAnybody(p.WithoutRequirements(), uri, left)
+	if stop.Principal == fsm.Everyone { // a member of a group can meet requirements, and have passes, that the group does not
+		return heldByAnybody(p.WithoutRequirements().WithoutPasses(), uri, left)
 	}
 	who := fsm.Subject{Principal: stop.Principal, OnConditions: true}
 	for _, permission := range left {

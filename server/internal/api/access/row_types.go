@@ -12,7 +12,7 @@ import (
 // through a parent outside, or because one parent has the grant and another meets a requirement.
 func rowTypes(p *fsm.Project, uri string, req *accessv1.ListHoldersRequest) (names []string) {
 	wanted, _ := p.Permission(req.Permission)
-	takesSeveral := req.ActorId != "" || p.WithoutResourceStops().IsRestricted(wanted)
+	takesSeveral := req.ActorId != "" || p.IsRequiring(wanted)
 	for _, t := range p.Schema().Types() {
 		if depth, ok := typecheck.Reaches(t.Resource, uri); !req.IncludeBelow || !ok || depth == len(t.Resource) ||
 			wanted != nil && len(t.Permissions) > 0 && !slices.Contains(t.Permissions, wanted.Name) {
