@@ -418,7 +418,7 @@ func allMapped(p *Project) (all []string) {
 		}
 	}
 	for link := range p.LinksTo("/", Link{}) {
-		add(linkRecord(link), nil)
+		add(linkRecord(project.ViewOf(p), link), nil)
 	}
 	for group := range p.Groups("") {
 		add(groupRecord(group.Name), group.Description)

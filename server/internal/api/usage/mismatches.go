@@ -99,7 +99,7 @@ func checkMessage(m *shadow.Mismatch) *usagev1.ComparedCheck {
 }
 
 func parentsOf(m *shadow.Mismatch) []fsm.Link {
-	return convert.All(m.Parents, func(link shadow.Link) fsm.Link { return fsm.Link(link) })
+	return convert.All(m.Parents, func(link shadow.Link) fsm.Link { return fsm.Link{Child: link.Child, Parent: link.Parent} })
 }
 
 // summaryOf reads the response of another node.
