@@ -29,6 +29,7 @@ const (
 	DeclaredRequestValue = project.DeclaredRequestValue
 	DeclaredEnforcement  = project.DeclaredEnforcement
 	DeclaredReservation  = project.DeclaredReservation
+	DeclaredLimitedLink  = project.DeclaredLimitedLink
 )
 
 // These are the parts that it interprets. Those that end in a space are followed by a name or a text.

@@ -122,7 +122,10 @@ func TestDeclaredDefinitionsHaveOneWriter(t *testing.T) {
 		"a used group is dropped":   {[]Body{deploying(s, "docs", &DeleteGroup{s, "group:staff", false})}, base.DeclaredInUse},
 		"after the retirement":      {[]Body{&UpdateDeployment{Scope: s, Name: "docs", Deleted: true}, unrequire}, nil},
 		"an invalid name":           {[]Body{&UpdateDeployment{Scope: s, Name: "Docs"}}, base.DeploymentInvalid},
-		"an invalid declaration":    {[]Body{&UpdateDeployment{Scope: s, Name: "docs", Added: []Declaration{roleDeclaration("a\x00b")}}}, base.DeploymentInvalid},
+		"NULs that look like limits": {[]Body{
+			&UpdateDeployment{Scope: s, Name: "docs", Added: []Declaration{roleDeclaration("a\x00b\x00c")}},
+		}, base.DeploymentInvalid},
+		"an invalid declaration": {[]Body{&UpdateDeployment{Scope: s, Name: "docs", Added: []Declaration{roleDeclaration("a\x00b")}}}, base.DeploymentInvalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newTeamsFixture(t)
@@ -147,6 +150,8 @@ func TestDeclarationsFollowARename(t *testing.T) {
 			{Kind: "grant", Name: permission, Principal: "anna", Resource: "/a"},
 			{Kind: "grant", Name: "viewer", Principal: "anna", Resource: "/a"}, // of a permission with that name
 			{Kind: "grant", Name: role, Principal: "ben", Resource: "/a", IsRole: true},
+			{Kind: DeclaredLimitedLink, Name: "/a", Resource: "/b", HoldersOf: permission, UpTo: role},
+			{Kind: DeclaredLimitedLink, Name: "/a", Resource: "/c", HoldersOf: "viewer", UpTo: "doc.read"}, // of the other kinds
 			permissionDeclaration(permission).With(ReleasedPart),
 			roleDeclaration("other").With(PermissionPart + permission), roleDeclaration("other").With(IncludePart + role),
 			roleDeclaration(role).With(ReleasedPart), roleDeclaration(role).With(UsedPart),

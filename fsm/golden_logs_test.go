@@ -245,7 +245,8 @@ func everyField(s *State) (all []string) {
 				"requirements resourceStops cursors types principalNames mappings deployments")
 			for _, d := range p.Deployments() {
 				add("deployment %+v", d.DeploymentRecord)
-				add("declarations %+v", slices.Collect(d.Declarations("")))
+				declared := fmt.Sprintf("%+v", slices.Collect(d.Declarations("")))
+				add("declarations %s", strings.ReplaceAll(declared, " HoldersOf: UpTo:}", "}")) // as before links had limits
 			}
 			for m := range p.Mappings() {
 				add("mapping %+v", m.MappingRecord)

@@ -9,7 +9,10 @@ import (
 // Messages returns nil for none.
 func Messages(all []fsm.Declaration) (messages []*changesv1.Declaration) {
 	for _, d := range all {
-		m := &changesv1.Declaration{Kind: d.Kind, Name: d.Name, Part: d.Part, PrincipalId: d.Principal, ResourceUri: d.Resource, IsRole: d.IsRole}
+		m := &changesv1.Declaration{
+			Kind: d.Kind, Name: d.Name, Part: d.Part, PrincipalId: d.Principal, ResourceUri: d.Resource, IsRole: d.IsRole,
+			HoldersOf: d.HoldersOf, UpTo: d.UpTo,
+		}
 		if d.Principal == fsm.Everyone {
 			m.PrincipalId = ""
 			m.Everyone = true
@@ -24,6 +27,7 @@ func FromMessages(messages []*changesv1.Declaration) (all []fsm.Declaration) {
 	for _, m := range messages {
 		d := fsm.Declaration{
 			Kind: m.GetKind(), Name: m.GetName(), Part: m.GetPart(), Principal: m.GetPrincipalId(), Resource: m.GetResourceUri(), IsRole: m.GetIsRole(),
+			HoldersOf: m.GetHoldersOf(), UpTo: m.GetUpTo(),
 		}
 		if m.GetEveryone() {
 			d.Principal = fsm.Everyone

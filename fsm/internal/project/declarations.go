@@ -14,6 +14,9 @@ type Declaration struct {
 	Principal string `msgpack:"principal,omitempty"`
 	Resource  string `msgpack:"resource,omitempty"`
 	IsRole    bool   `msgpack:"is_role,omitempty"`
+	// HoldersOf and UpTo are the pass and the role of a limited link.
+	HoldersOf string `msgpack:"holders_of,omitempty"`
+	UpTo      string `msgpack:"up_to,omitempty"`
 }
 
 // These kinds are stored. Of the first five, only one deployment can declare each name.
@@ -27,6 +30,7 @@ const (
 	DeclaredEnforcement  = "enforce_types"
 	DeclaredReservation  = "reservation"
 	DeclaredGrant        = "grant"
+	DeclaredLimitedLink  = "limited_link"
 )
 
 // These parts are stored. Those that end in a space are followed by a name or a text.
@@ -70,6 +74,10 @@ func (d Declaration) renamed(definition Declaration, to string) Declaration {
 		d.Name = to
 	case d.Kind == DeclaredRole && d.Part == prefix+definition.Name:
 		d.Part = prefix + to
+	case d.Kind == DeclaredLimitedLink && isRole && d.UpTo == definition.Name:
+		d.UpTo = to
+	case d.Kind == DeclaredLimitedLink && !isRole && d.HoldersOf == definition.Name:
+		d.HoldersOf = to
 	}
 	return d
 }
@@ -77,6 +85,7 @@ func (d Declaration) renamed(definition Declaration, to string) Declaration {
 const (
 	fieldSeparator    = "\x00"
 	declarationFields = 6
+	limitFields       = 2 // which a key has only if one of them is set
 	roleMark          = "r"
 )
 
@@ -86,18 +95,32 @@ func (d Declaration) Key() string {
 	if d.IsRole {
 		mark = roleMark
 	}
-	return strings.Join([]string{d.Kind, d.Name, d.Part, d.Principal, d.Resource, mark}, fieldSeparator)
+	fields := []string{d.Kind, d.Name, d.Part, d.Principal, d.Resource, mark, d.HoldersOf, d.UpTo}
+	return strings.Join(fields[:d.keyFields()], fieldSeparator)
 }
 
-func isValidKey(key string) bool {
-	hasFields := strings.Count(key, fieldSeparator) == declarationFields-1
-	return hasFields && len(key) <= MaxDeclarationBytes && !strings.HasPrefix(key, fieldSeparator)
+func (d Declaration) keyFields() int {
+	if d.HoldersOf == "" && d.UpTo == "" {
+		return declarationFields
+	}
+	return declarationFields + limitFields
+}
+
+func (d Declaration) isValid() bool {
+	key := d.Key()
+	hasFields := strings.Count(key, fieldSeparator) == d.keyFields()-1
+	return hasFields && len(key) <= MaxDeclarationBytes && d.Kind != ""
 }
 
 // declarationAt is the inverse of Key.
 func declarationAt(key string) Declaration {
 	fields := strings.Split(key, fieldSeparator)
-	return Declaration{Kind: fields[0], Name: fields[1], Part: fields[2], Principal: fields[3], Resource: fields[4], IsRole: fields[5] == roleMark}
+	d := Declaration{Kind: fields[0], Name: fields[1], Part: fields[2], Principal: fields[3], Resource: fields[4], IsRole: fields[5] == roleMark}
+	if len(fields) > declarationFields {
+		d.HoldersOf = fields[6]
+		d.UpTo = fields[7]
+	}
+	return d
 }
 
 // PartOfRequirement returns the part by which a permission declares a requirement. It does not depend on IDs, or on any order.

@@ -136,7 +136,7 @@ func ChangeDeployment(old *Deployment, r DeploymentRecord, dropped, added []Decl
 		}
 	}
 	for _, declaration := range added {
-		if err := next.add(declaration.Key()); err != nil {
+		if err := next.add(declaration); err != nil {
 			return nil, err
 		}
 	}
@@ -144,9 +144,10 @@ func ChangeDeployment(old *Deployment, r DeploymentRecord, dropped, added []Decl
 }
 
 // add changes a deployment that nobody shares yet.
-func (d *Deployment) add(key string) *Error {
+func (d *Deployment) add(declaration Declaration) *Error {
+	key := declaration.Key()
 	switch {
-	case !isValidKey(key):
+	case !declaration.isValid():
 		return base.DeploymentInvalid.With(d.Name, fmt.Sprintf("a declaration has no kind, a NUL character or more than %d bytes", MaxDeclarationBytes))
 	case d.keys.Has(key):
 		return nil
@@ -209,7 +210,7 @@ func (p *Project) setDeployment(name string, next *Deployment) {
 	}
 }
 
-// RenameInDeclarations makes them follow a role or permission. Otherwise a deployment would not find a grant that its file drops.
+// RenameInDeclarations makes them follow a role or permission. Otherwise a deployment would not find a grant or link that its file drops.
 func (d *Draft) RenameInDeclarations(definition Declaration, to string) {
 	if definition.Name == to {
 		return
@@ -258,7 +259,7 @@ func (b *Loader) addDeclaration(declaration *Declaration) error {
 	}
 	d := all[len(all)-1]
 	key := declaration.Key()
-	if d.keys.Has(key) || d.add(key) != nil {
+	if d.keys.Has(key) || d.add(*declaration) != nil {
 		return fmt.Errorf("invalid or repeated declaration of %q", base.Excerpt(declaration.Name))
 	}
 	b.project.resourceBytes += bytesOfKey(key)

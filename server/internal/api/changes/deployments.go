@@ -69,7 +69,7 @@ func (s *Service) ListDeclarations(ctx context.Context, req *changesv1.ListDecla
 
 func weighDeclaration(d fsm.Declaration) int {
 	const fieldBytes = 24
-	return fieldBytes + len(d.Kind) + len(d.Name) + len(d.Part) + len(d.Principal) + len(d.Resource)
+	return fieldBytes + len(d.Kind) + len(d.Name) + len(d.Part) + len(d.Principal) + len(d.Resource) + len(d.HoldersOf) + len(d.UpTo)
 }
 
 // UpdateDeployment creates, changes or deletes the record of a deployment.
