@@ -111,6 +111,9 @@ func (c *UndeleteRole) apply(b *batch) Result {
 	if err == nil && deleted.Scope() != "" {
 		err = requireUnreserved(p, c.Name, deleted.Role.Own) // mayRestoreRole has shown that the caller may read them
 	}
+	if err == nil {
+		err = b.mayRestoreLinks(o, p, deleted.Number)
+	}
 	if err != nil {
 		return failed(err)
 	}

@@ -150,7 +150,7 @@ func (b *batch) mayRebindRole(p *project.Draft, name string) *Error {
 	}
 	for m := range p.Mappings() {
 		isRelaysOwn := m.Cursor == b.mapping && m.Has(roleRecord(name))
-		if !isRelaysOwn && (m.Patterns().CanNameRole(name) || m.HasRedirectTo(roleRecord(name))) {
+		if !isRelaysOwn && (m.CanNameRole(name) || m.HasRedirectTo(roleRecord(name))) {
 			return base.MappedName.With(m.Name(), "", inWords(roleRecord(name)))
 		}
 	}
@@ -163,7 +163,7 @@ func (b *batch) mayRebindPermission(p *project.Draft, name string) *Error {
 		return nil
 	}
 	for m := range p.Mappings() {
-		if m.Patterns().CanNamePermission(name) || m.HasRedirectTo(mapped.Record{Kind: mapped.Grant, Name: name}) {
+		if m.CanNamePermission(name) || m.HasRedirectTo(mapped.Record{Kind: mapped.Grant, Name: name}) {
 			return base.MappedName.With(m.Name(), "", `the permission "`+base.Excerpt(name)+`"`)
 		}
 	}
@@ -176,7 +176,7 @@ func (b *batch) isNamedByRule(p *project.Draft, r mapped.Record) bool {
 		return false
 	}
 	for m := range p.Mappings() {
-		if r.NamesRole() && m.Patterns().CanNameRole(r.Name) || !r.NamesRole() && m.Patterns().CanNamePermission(r.Name) {
+		if r.NamesRole() && m.CanNameRole(r.Name) || !r.NamesRole() && m.CanNamePermission(r.Name) {
 			return true
 		}
 	}
@@ -205,6 +205,16 @@ func (b *batch) mayUndelete(p *project.Draft, id ID, name string) *Error {
 		return nil
 	}
 	return base.MappedDeletion.With("", "", `"`+base.Excerpt(name)+`"`)
+}
+
+// mayRestoreLinks fails if the undeletion of a role would bring back a link between two mapped resources. A mapping owns those whatever
+// their limits are, so no rule needs to name the role.
+func (b *batch) mayRestoreLinks(o *project.OrganisationDraft, p *project.Draft, role number) *Error {
+	hidden := base.Where(p.LinkIndex().Limited(Link{}), func(link Link) bool {
+		limit, hasRole := link.Limits.Role()
+		return hasRole && limit == role
+	})
+	return b.mayEditAll(o, p, base.Mapped(hidden, func(link Link) mapped.Record { return linkRecord(p.View, link) }), writing)
 }
 
 // mayDeleteGroup also covers the memberships and grants that go with the group. Those of another mapping do not stop a relay, because the

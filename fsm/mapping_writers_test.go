@@ -286,6 +286,40 @@ func TestHandMadeRecordsCanOnlyBeRemoved(t *testing.T) {
 	m.must(&DeleteGroup{s, "group:staff", false})
 }
 
+func TestLimitsOfMappedLinks(t *testing.T) {
+	m := newFixtureWithKeysAt(t, MaxLevel)
+	s := m.scope
+	m.must(&PutRole{s, goneRoleID, "gone", "", nil, nil, nil})
+	m.must(&PutLink{Scope: s, URI: "/doc/1", Parent: "/folder/1", Role: goneRoleID})
+	m.must(&DeleteRole{s, goneRoleID})
+	m.must(&PutLink{Scope: s, URI: "/doc/2", Parent: "/folder/1", Pass: readID, Role: viewerID})
+	m.must(&PutLink{Scope: s, URI: "/doc/2", Parent: "/folder/1"})
+	m.fork().must(&UndeleteRole{s, goneRoleID, "gone", ""})
+	m.register("link\n(?:user\n.*)\n(?:/doc/[^/]+)\n(?:/folder/[^/]+)|role_part\nuser\n\n\n(?:role:editor|permission:doc\\.share)")
+	handMade := MappedRecord{Kind: mapped.Link, Resource: "/doc/2", Name: "/folder/1", HoldersOf: "doc.read", UpTo: "viewer"}
+	m.must(&SetMapping{Scope: s, Cursor: "mapping", AddedHandMade: []MappedRecord{handMade}})
+
+	renamesOfHandMade := []Body{&UpdateRole{s, viewerID, "reader", "", nil, nil, nil}, &UpdatePermission{s, readID, "doc.view", "", nil}}
+	renamesOfRules := []Body{&UpdateRole{s, editorID, "writer", "", nil, nil, nil}, &UpdatePermission{s, shareID, "doc.send", "", nil}}
+	for _, body := range slices.Concat(renamesOfHandMade, renamesOfRules) {
+		m.refuses(byCluster(body), because(base.MappedName))
+	}
+	for _, body := range []Body{
+		&PutLink{Scope: s, URI: "/doc/3", Parent: "/folder/1", Role: viewerID},
+		&DeleteLink{Scope: s, URI: "/doc/2", Parent: "/folder/1"},
+		&UnlinkResource{s, "/doc/2", "/folder/1"},
+		&UndeleteRole{s, goneRoleID, "gone", ""},
+	} {
+		m.refuses(byCluster(body), because(base.MappedRecord))
+	}
+
+	m.must(&DeleteLink{Scope: s, URI: "/doc/2", Parent: "/folder/1", Pass: readID, Role: viewerID})
+	m.must(&SetMapping{Scope: s, Cursor: "mapping", DroppedHandMade: []MappedRecord{handMade}})
+	for _, body := range renamesOfHandMade {
+		m.must(body)
+	}
+}
+
 func (m *machine) recordsOf(principal string) string {
 	return strings.Join(slices.Sorted(base.Mapped(RecordsOfPrincipal(m.project(), principal, ""), inWords)), "; ")
 }

@@ -11,12 +11,15 @@ var recordTypes = map[Kind]fsm.RecordType{
 
 // Mapped returns a record as the nodes name it. Its kind is empty unless a row can yield it.
 func Mapped(r Record) fsm.MappedRecord {
-	return fsm.MappedRecord{Kind: fsm.MappedKind(recordTypes[r.Kind]), Principal: r.Principal, Resource: r.Resource, Name: r.Name, IsRole: r.IsRole}
+	return fsm.MappedRecord{
+		Kind: fsm.MappedKind(recordTypes[r.Kind]), Principal: r.Principal, Resource: r.Resource, Name: r.Name, IsRole: r.IsRole,
+		HoldersOf: r.HoldersOf, UpTo: r.UpTo,
+	}
 }
 
 // Unmapped is the inverse of Mapped.
 func Unmapped(r fsm.MappedRecord) Record {
-	record := Record{Principal: r.Principal, Resource: r.Resource, Name: r.Name, IsRole: r.IsRole}
+	record := Record{Principal: r.Principal, Resource: r.Resource, Name: r.Name, IsRole: r.IsRole, HoldersOf: r.HoldersOf, UpTo: r.UpTo}
 	for kind, recordType := range recordTypes {
 		if fsm.MappedKind(recordType) == r.Kind {
 			record.Kind = kind

@@ -13,7 +13,7 @@ import (
 const (
 	// UnscopedRole has the names without a scope that a Role pattern covers. A pattern for any role does not cover the policy's.
 	UnscopedRole Kind = "unscoped_role"
-	// RolePart has the permissions and roles that a role rule can name, including its exceptions.
+	// RolePart has the permissions and roles that a role rule can name, including its exceptions, or the limits of a link rule.
 	RolePart Kind = "role_part"
 )
 
@@ -235,13 +235,13 @@ func (p *pattern) namesFor(r *Record) globs {
 	}
 }
 
-// CanNameRole reports whether a rule could grant, include or define a role.
+// CanNameRole reports whether a rule could grant, include or define a role, or limit a link to it.
 func (o Owned) CanNameRole(name string) bool {
 	matches := func(p *pattern) bool { return p.roles.match(name) }
 	return o.canName(matches) || o.Has(Record{Kind: Role, Name: name})
 }
 
-// CanNamePermission reports whether a rule could grant or stop a permission, or have it in a role or among that role's exceptions.
+// CanNamePermission reports whether a rule could grant or stop a permission, or have it as a pass, in a role or among its exceptions.
 func (o Owned) CanNamePermission(name string) bool {
 	matches := func(p *pattern) bool { return p.permissions.match(name) }
 	stopsIt := func(p *pattern) bool { // a rule that stops all permissions has anyText

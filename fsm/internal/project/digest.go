@@ -154,6 +154,9 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 		}
 		for _, r := range m.HandMade {
 			d.Add("hand-made", []byte(r.Line()))
+			if r.HoldersOf != "" || r.UpTo != "" {
+				d.Add("its limits", []byte(r.HoldersOf), []byte(r.UpTo))
+			}
 		}
 		if m.StoresAliases || m.AcknowledgedRedirect > 0 {
 			d.Add("aliases", fmt.Append(nil, m.StoresAliases, m.AcknowledgedRedirect))

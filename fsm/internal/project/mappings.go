@@ -96,6 +96,16 @@ func (m *Mapping) TablesOf(r mapped.Record) []string { return m.owned.TablesOf(r
 // IsHandMade reports whether a record is among HandMade.
 func (m *Mapping) IsHandMade(r mapped.Record) bool { return m.isHandMade[r] }
 
+// CanNameRole reports whether a rule could name a role, or a hand-made link does. Unlike a grant, such a link can have any name.
+func (m *Mapping) CanNameRole(name string) bool {
+	return m.owned.CanNameRole(name) || slices.ContainsFunc(m.HandMade, func(r mapped.Record) bool { return r.UpTo == name })
+}
+
+// CanNamePermission is the same for a permission.
+func (m *Mapping) CanNamePermission(name string) bool {
+	return m.owned.CanNamePermission(name) || slices.ContainsFunc(m.HandMade, func(r mapped.Record) bool { return r.HoldersOf == name })
+}
+
 // Matches reports whether the mapping's rules could yield a record with such a line.
 func (m *Mapping) Matches(line string, work *mapped.Work) bool { return m.patterns.Match(line, work) }
 
