@@ -81,6 +81,9 @@ func movePaths[K comparable](set map[K]bool, from, to string, pathOf func(*K) *s
 // compareCopies checks every permission on some resources, for random requests, and returns how many checks the model allows and denies.
 func compareCopies(h *fsmtest.RulesHistory, copies map[string]checkFunc) (allowed, denied int) {
 	uris, users := []string{fsmtest.Pick(h.Rand, fsmtest.RulesResources), h.URI(), h.URI()}, fsmtest.RulesUsers
+	if h.HasLimits {
+		uris[1] = h.LinkedURI()
+	}
 	stop, hasStop := someStop(h)
 	if hasStop {
 		uris[2] = stop.URI
@@ -106,13 +109,24 @@ func compareCopies(h *fsmtest.RulesHistory, copies map[string]checkFunc) (allowe
 }
 
 func TestReplicasAndSnapshotsAgreeWithRulesModel(t *testing.T) {
+	compareReplicas(t, testsize.Of(340, 100_000), false)
+}
+
+func TestReplicasAndSnapshotsAgreeWithRulesModelOfLimitedLinks(t *testing.T) {
+	compareReplicas(t, testsize.Of(340, 100_000), true)
+}
+
+func compareReplicas(t *testing.T, seeds int, withLimits bool) {
 	var histories, allowed, denied, movedStops int
-	for seed := range fsmtest.RulesSeeds(testsize.Of(340, 100_000)) {
+	for seed := range fsmtest.RulesSeeds(seeds) {
 		h := fsmtest.NewRulesHistory(t, seed)
 		h.Moves = true
 		replica := updated(h, nil, h.State().WholeDelta(h.Project()))
 		for round := range 3 {
 			since := fsm.Since{Epoch: h.State().Epoch, Revision: h.State().Revision}
+			if round == 0 && withLimits {
+				h.AddLimits()
+			}
 			if round == 0 && seed%340 >= 300 {
 				h.AddTeams()
 			}
@@ -137,7 +151,7 @@ func TestReplicasAndSnapshotsAgreeWithRulesModel(t *testing.T) {
 		histories++
 	}
 	t.Logf("%d histories: %d checks allowed, %d denied; %d stopped resources moved or removed", histories, allowed, denied, movedStops)
-	if histories >= 300 && (allowed < denied/20 || movedStops < histories/10) {
+	if histories >= 300 && (allowed < denied/20 || !withLimits && movedStops < histories/10) {
 		t.Error("the histories are too simple to say much")
 	}
 }

@@ -58,8 +58,8 @@ type RulesHistory struct {
 	Rand  *rand.Rand
 	// Moves also draws moves and removals of resources.
 	Moves bool
-	// HasTeams says that AddTeams was called.
-	HasTeams bool
+	// HasTeams and HasLimits say that AddTeams and AddLimits were called.
+	HasTeams, HasLimits bool
 
 	seed uint64
 	ids  map[string]ID
@@ -71,8 +71,8 @@ type RulesHistory struct {
 func NewRulesHistory(t testing.TB, seed uint64) *RulesHistory {
 	h := &RulesHistory{Machine: NewMachine(t), Rand: rand.New(rand.NewPCG(seed, 25)), seed: seed, ids: map[string]ID{}}
 	h.Model = &RulesModel{
-		map[ModelRequirement]bool{}, map[[2]string]bool{}, map[ModelGrant]bool{}, map[[2]string]bool{}, map[string]bool{}, map[fsm.Link]bool{},
-		map[ModelStop]bool{},
+		map[ModelRequirement]bool{}, map[[2]string]bool{}, map[ModelGrant]bool{}, map[[2]string]bool{}, map[string]bool{}, map[ModelLink]bool{},
+		map[ModelStop]bool{}, map[string]bool{},
 	}
 	var all []fsm.Body
 	for _, name := range RulesPermissions {
@@ -100,9 +100,9 @@ func (h *RulesHistory) newID(name string) ID {
 func (h *RulesHistory) Fatalf(format string, values ...any) {
 	h.T.Helper()
 	m := h.Model
-	h.T.Fatalf("REMIT_RULES_SEED=%d, after %d commands: %s\nrequires %v\nroles %v\ngrants %v\nmembers %v\nclosed %v\nlinks %v\nstops %v",
+	h.T.Fatalf("REMIT_RULES_SEED=%d, after %d commands: %s\nrequires %v\nroles %v\ngrants %v\nmembers %v\nclosed %v\nlinks %v\nstops %v\ndeleted %v",
 		h.seed, len(h.log), fmt.Sprintf(format, values...), keys(m.Requires), keys(m.Roles), keys(m.Grants), keys(m.Members), keys(m.Closed),
-		keys(m.Links), keys(m.Stops))
+		keys(m.Links), keys(m.Stops), keys(m.DeletedRoles))
 }
 
 // keys returns the elements of a set in an order that does not depend on the map's.
@@ -175,20 +175,18 @@ func (h *RulesHistory) draw() (_ []fsm.Body, isRejected bool) {
 	if h.HasTeams && h.Rand.IntN(4) == 0 {
 		return one(h.changeTeam(), false)
 	}
+	if h.HasLimits && h.Rand.IntN(5) < 2 {
+		return one(h.changeLimits())
+	}
 	switch n := h.Rand.IntN(100); {
 	case n < 42:
 		g := ModelGrant{Pick(h.Rand, slices.Concat(RulesUsers, RulesGroups, []string{fsm.Everyone})), h.path("aaabb**", 0), Pick(h.Rand, RulesPermissions)}
 		if h.Rand.IntN(2) == 0 {
 			g.Item = Pick(h.Rand, RulesRoles)
 		}
-		m.Grants[g] = true
-		permissions, roles := h.item(g.Item)
-		return one(&fsm.PutGrant{Scope: h.Scope, Principal: g.Principal, URI: g.Pattern, Permissions: permissions, Roles: roles}, false)
+		return one(h.grant(g))
 	case n < 46 && len(m.Grants) > 0:
-		g := Pick(h.Rand, keys(m.Grants))
-		delete(m.Grants, g)
-		permissions, roles := h.item(g.Item)
-		return one(&fsm.Revoke{Scope: h.Scope, Principal: g.Principal, URI: g.Pattern, Permissions: permissions, Roles: roles}, false)
+		return one(h.revoke(Pick(h.Rand, keys(m.Grants))), false)
 	case n < 56:
 		return one(h.toggleMember(), false)
 	case n < 61:
@@ -208,6 +206,24 @@ func (h *RulesHistory) draw() (_ []fsm.Body, isRejected bool) {
 	return h.replacePermission(Pick(h.Rand, RulesPermissions))
 }
 
+func (h *RulesHistory) grant(g ModelGrant) (_ fsm.Body, isRejected bool) {
+	isRejected = h.Model.DeletedRoles[g.Item]
+	if !isRejected {
+		h.Model.Grants[g] = true
+	}
+	permissions, roles := h.item(g.Item)
+	return &fsm.PutGrant{Scope: h.Scope, Principal: g.Principal, URI: g.Pattern, Permissions: permissions, Roles: roles}, isRejected
+}
+
+func (h *RulesHistory) revoke(g ModelGrant) fsm.Body {
+	delete(h.Model.Grants, g)
+	if h.Model.DeletedRoles[g.Item] {
+		return &fsm.ChangeDeletedGrant{Scope: h.Scope, Principal: g.Principal, URI: g.Pattern, ID: h.ids[g.Item], Revoked: true}
+	}
+	permissions, roles := h.item(g.Item)
+	return &fsm.Revoke{Scope: h.Scope, Principal: g.Principal, URI: g.Pattern, Permissions: permissions, Roles: roles}
+}
+
 // toggle adds an element or removes it, and reports whether it is in the set now.
 func toggle[K comparable](set map[K]bool, key K) bool {
 	if set[key] {
@@ -219,7 +235,7 @@ func toggle[K comparable](set map[K]bool, key K) bool {
 }
 
 func (h *RulesHistory) item(name string) (permissions, roles []ID) {
-	if slices.Contains(RulesRoles, name) {
+	if !slices.Contains(RulesPermissions, name) {
 		return nil, []ID{h.ids[name]}
 	}
 	return []ID{h.ids[name]}, nil
@@ -254,10 +270,9 @@ func (h *RulesHistory) toggleMember() fsm.Body {
 }
 
 func (h *RulesHistory) toggleLink() (_ fsm.Body, isRejected bool) {
-	link := fsm.Link{Child: h.URI(), Parent: h.URI()}
+	link := ModelLink{Child: h.URI(), Parent: h.URI()}
 	if h.Model.Links[link] {
-		delete(h.Model.Links, link)
-		return &fsm.UnlinkResource{Scope: h.Scope, URI: link.Child, Parent: link.Parent}, false
+		return h.unlink(link.Child, link.Parent), false
 	}
 	if isRejected = h.leadsTo(link.Parent, link.Child); !isRejected {
 		h.Model.Links[link] = true
@@ -265,7 +280,13 @@ func (h *RulesHistory) toggleLink() (_ fsm.Body, isRejected bool) {
 	return &fsm.LinkResource{Scope: h.Scope, URI: link.Child, Parent: link.Parent}, isRejected
 }
 
-// leadsTo reports whether a resource inherits from another by paths and links, which have no cycles.
+// unlink removes all links between two resources.
+func (h *RulesHistory) unlink(child, parent string) fsm.Body {
+	maps.DeleteFunc(h.Model.Links, func(link ModelLink, _ bool) bool { return link.Child == child && link.Parent == parent })
+	return &fsm.UnlinkResource{Scope: h.Scope, URI: child, Parent: parent}
+}
+
+// leadsTo reports whether a resource inherits from another by paths and links, which have no cycles, whatever their limits are.
 func (h *RulesHistory) leadsTo(uri, above string) bool {
 	for link := range h.Model.Links {
 		if Matches(link.Child, uri) && h.leadsTo(link.Parent, above) {
@@ -281,7 +302,8 @@ func (h *RulesHistory) toggleRequirement() (_ fsm.Body, isRejected bool) {
 	if len(m.Requires) >= 4 { // more would leave little access
 		r = Pick(h.Rand, keys(m.Requires))
 	}
-	isRejected = slices.ContainsFunc(r.Any[:], func(a ModelAlternative) bool { return h.needs(a.Required, r.Permission) })
+	formsCycle := slices.ContainsFunc(r.Any[:], func(a ModelAlternative) bool { return h.needs(a.Required, r.Permission) })
+	isRejected = formsCycle || h.isPass(r.Permission)
 	if !isRejected && !m.Requires[r] {
 		m.Requires[r] = true
 		isLarge := slices.ContainsFunc(RulesPermissions, func(name string) bool { terms, clauses := h.size(name); return terms > 16 || clauses > 32 })
@@ -374,7 +396,7 @@ func (h *RulesHistory) toggleStop() fsm.Body {
 func (h *RulesHistory) replacePermission(name string) (_ []fsm.Body, isRejected bool) {
 	m, deletion := h.Model, &fsm.DeletePermission{Scope: h.Scope, ID: h.ids[name]}
 	if slices.ContainsFunc(RulesPermissions, func(other string) bool { return other != name && h.needs(other, name) }) ||
-		slices.ContainsFunc(keys(m.Stops), func(stop ModelStop) bool { return stop.Permission == name }) {
+		slices.ContainsFunc(keys(m.Stops), func(stop ModelStop) bool { return stop.Permission == name }) || h.isPass(name) {
 		return []fsm.Body{deletion}, true
 	}
 	maps.DeleteFunc(m.Requires, func(r ModelRequirement, _ bool) bool { return r.Permission == name })
@@ -385,14 +407,14 @@ func (h *RulesHistory) replacePermission(name string) (_ []fsm.Body, isRejected 
 
 func (h *RulesHistory) moveOrRemove() (_ fsm.Body, isRejected bool) {
 	m, from, to := h.Model, h.URI(), h.URI()
-	isLinked := func(link fsm.Link, uri string) bool { return Matches(uri, link.Child) || Matches(uri, link.Parent) }
+	isLinked := func(link ModelLink, uri string) bool { return Matches(uri, link.Child) || Matches(uri, link.Parent) }
 	if from == to || Depth(from) != Depth(to) { // a move keeps the depth, so that RulesResources cover its result
 		maps.DeleteFunc(m.Grants, func(g ModelGrant, _ bool) bool { return Matches(from, g.Pattern) })
-		maps.DeleteFunc(m.Links, func(link fsm.Link, _ bool) bool { return isLinked(link, from) })
+		maps.DeleteFunc(m.Links, func(link ModelLink, _ bool) bool { return isLinked(link, from) })
 		return &fsm.RemoveResource{Scope: h.Scope, URI: from}, false
 	}
 	move := &fsm.MoveResource{Scope: h.Scope, From: from, To: to}
-	if slices.ContainsFunc(keys(m.Links), func(link fsm.Link) bool { return isLinked(link, from) || isLinked(link, to) }) {
+	if slices.ContainsFunc(keys(m.Links), func(link ModelLink) bool { return isLinked(link, from) || isLinked(link, to) }) {
 		return move, true
 	}
 	rebase(m.Grants, from, to, func(g *ModelGrant) *string { return &g.Pattern })

@@ -15,9 +15,14 @@ type RulesModel struct {
 	Grants   map[ModelGrant]bool
 	Members  map[[2]string]bool // member and group
 	Closed   map[string]bool
-	Links    map[fsm.Link]bool
+	Links    map[ModelLink]bool
 	Stops    map[ModelStop]bool
+	// DeletedRoles keep their permissions, grants and links, which count again after an undeletion.
+	DeletedRoles map[string]bool
 }
+
+// A ModelLink works only for the holders of Pass on its child, and passes on at most Role. An empty name is no limit.
+type ModelLink struct{ Child, Parent, Pass, Role string }
 
 // A ModelRequirement says that a permission requires one of some alternatives. Empty ones do not count.
 type ModelRequirement struct {
@@ -66,7 +71,7 @@ func (q Request) Subject() fsm.Subject {
 func (m *RulesModel) Clone() *RulesModel {
 	return &RulesModel{
 		maps.Clone(m.Requires), maps.Clone(m.Roles), maps.Clone(m.Grants), maps.Clone(m.Members), maps.Clone(m.Closed), maps.Clone(m.Links),
-		maps.Clone(m.Stops),
+		maps.Clone(m.Stops), maps.Clone(m.DeletedRoles),
 	}
 }
 
@@ -77,14 +82,17 @@ func (m *RulesModel) Allows(q Request, permission, uri string) bool {
 
 // A ModelSubject answers many checks for one request. The model must not change meanwhile.
 type ModelSubject struct {
+	model     *RulesModel
 	principal string
 	request   Request
-	links     []fsm.Link
+	links     []ModelLink
 	closed    []string
 	requires  []ModelRequirement
 	stops     []ModelStop
 	// own are the permissions that the subject was granted, with roles resolved. required adds those of everyone for a group.
 	own, required []ModelGrant
+	// unconditional are those of required that take no conditional role. Only they count as passes.
+	unconditional []ModelGrant
 	actor         *ModelSubject
 }
 
@@ -113,8 +121,11 @@ func (m *RulesModel) GroupsOf(principals ...string) []string {
 
 func (m *RulesModel) subject(principal string, q Request) *ModelSubject {
 	s := &ModelSubject{
-		principal: principal, request: q, links: slices.AppendSeq(slices.Clone(q.Parents), maps.Keys(m.Links)),
+		model: m, principal: principal, request: q, links: slices.Collect(maps.Keys(m.Links)),
 		closed: slices.Collect(maps.Keys(m.Closed)), requires: slices.Collect(maps.Keys(m.Requires)),
+	}
+	for _, link := range q.Parents {
+		s.links = append(s.links, ModelLink{Child: link.Child, Parent: link.Parent})
 	}
 	for stop := range m.Stops {
 		if stop.Principal == principal || stop.Principal == fsm.Everyone {
@@ -129,6 +140,9 @@ func (m *RulesModel) subject(principal string, q Request) *ModelSubject {
 				if s.required = append(s.required, one); isOwn {
 					s.own = append(s.own, one)
 				}
+				if m.GivesAlways(g.Item, permission) {
+					s.unconditional = append(s.unconditional, one)
+				}
 			}
 		}
 	}
@@ -140,11 +154,34 @@ func (m *RulesModel) gives(item, permission string, q Request) bool {
 	switch {
 	case item == permission:
 		return true
+	case m.DeletedRoles[item]:
+		return false
 	case q.OnConditions:
 	case item == "flagged" && q.Values["flag"] != "on", item == "owning" && (q.Values["owner"] != q.Principal || q.Principal == fsm.Everyone):
 		return false
 	}
-	return m.Roles[[2]string{item, permission}] || item == "including" && m.gives("flagged", permission, q)
+	isIncluded := slices.ContainsFunc(includedRoles[item], func(role string) bool { return m.gives(role, permission, q) })
+	return m.Roles[[2]string{item, permission}] || isIncluded
+}
+
+// includedRoles has the roles that each role includes.
+var includedRoles = map[string][]string{"including": {"flagged"}, "outer": {"viewer", "flagged"}}
+
+// GivesAlways reports whether a permission or role gives a permission without conditions. A request without values meets none.
+func (m *RulesModel) GivesAlways(item, permission string) bool {
+	return m.gives(item, permission, Request{Principal: fsm.Everyone})
+}
+
+// WithoutLimits returns a copy in which the links have no limits. Those of deleted roles are gone.
+func (m *RulesModel) WithoutLimits() *RulesModel {
+	plain := m.Clone()
+	clear(plain.Links)
+	for link := range m.Links {
+		if !m.DeletedRoles[link.Role] {
+			plain.Links[ModelLink{Child: link.Child, Parent: link.Parent}] = true
+		}
+	}
+	return plain
 }
 
 // Allows is the check.
@@ -160,6 +197,38 @@ func (s *ModelSubject) IsGranted(permission, uri string) bool {
 // Meets reports whether a grant gives the principal a required permission, whatever that requires in turn.
 func (s *ModelSubject) Meets(permission, uri string) bool {
 	return s.inherits(s.required, permission, uri, &[]string{})
+}
+
+// WouldInherit reports whether a grant of a permission on one of some patterns would reach a resource. It would not count as a pass.
+func (s *ModelSubject) WouldInherit(patterns []string, permission, uri string) bool {
+	var grants []ModelGrant
+	for _, pattern := range patterns {
+		grants = append(grants, ModelGrant{s.principal, pattern, permission})
+	}
+	return s.inherits(grants, permission, uri, &[]string{})
+}
+
+// HoldsPass reports whether the principal has a permission on a resource by its path, and without conditions.
+func (s *ModelSubject) HoldsPass(pass, uri string) bool {
+	closed := uri
+	for closed != "/" && !slices.Contains(s.closed, closed) {
+		closed = parentOf(closed)
+	}
+	return !s.isStopped(pass, uri) && isGrantedByPath(s.unconditional, pass, uri, closed)
+}
+
+// Follows reports whether a link passes on a permission to the principal.
+func (s *ModelSubject) Follows(link ModelLink, permission string) bool {
+	if link.Role != "" && !s.model.GivesAlways(link.Role, permission) {
+		return false
+	}
+	return link.Pass == "" || s.HoldsPass(link.Pass, link.Child)
+}
+
+func (s *ModelSubject) isStopped(permission, uri string) bool {
+	return slices.ContainsFunc(s.stops, func(stop ModelStop) bool {
+		return Matches(stop.URI, uri) && (stop.Permission == "" || stop.Permission == permission)
+	})
 }
 
 func (s *ModelSubject) has(grants []ModelGrant, permission, uri string) bool {
@@ -183,21 +252,23 @@ func (s *ModelSubject) has(grants []ModelGrant, permission, uri string) bool {
 
 // inherits goes up the path as far as the nearest closed resource, and follows the links that it passes.
 func (s *ModelSubject) inherits(grants []ModelGrant, permission, uri string, visited *[]string) bool {
-	isStopped := func(stop ModelStop) bool {
-		return Matches(stop.URI, uri) && (stop.Permission == "" || stop.Permission == permission)
-	}
-	if slices.Contains(*visited, uri) || slices.ContainsFunc(s.stops, isStopped) {
+	if slices.Contains(*visited, uri) || s.isStopped(permission, uri) {
 		return false
 	}
 	*visited = append(*visited, uri)
 	closed := uri
 	for ; closed != "/" && !slices.Contains(s.closed, closed); closed = parentOf(closed) {
 		for _, link := range s.links {
-			if link.Child == closed && s.inherits(grants, permission, link.Parent, visited) {
+			if link.Child == closed && s.Follows(link, permission) && s.inherits(grants, permission, link.Parent, visited) {
 				return true
 			}
 		}
 	}
+	return isGrantedByPath(grants, permission, uri, closed)
+}
+
+// isGrantedByPath reports whether a grant covers a resource, and is not above the nearest closed one.
+func isGrantedByPath(grants []ModelGrant, permission, uri, closed string) bool {
 	return slices.ContainsFunc(grants, func(g ModelGrant) bool {
 		return g.Item == permission && Matches(g.Pattern, uri) && Matches(closed, g.Pattern)
 	})

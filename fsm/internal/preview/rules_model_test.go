@@ -2,6 +2,7 @@ package preview_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -24,26 +25,7 @@ func TestEffectAgreesWithRulesModel(t *testing.T) {
 			h.AddTeams()
 		}
 		h.Steps(10 + h.Rand.IntN(30))
-		r := &rulesTest{RulesHistory: h, seen: seen, hasFlag: h.Rand.IntN(2) == 0, isOwner: h.Rand.IntN(2) == 0}
-		r.principals = []string{"anna", Pick(h.Rand, RulesUsers[1:]), Pick(h.Rand, RulesGroups), Pick(h.Rand, []string{fsm.Everyone, "nobody"})}
-		var parents []string
-		if seed%2 == 1 {
-			parents = r.addParents()
-		}
-		r.now = r.version()
-		for round := range 2 {
-			if r.was = r.now; round == 0 && parents != nil && h.Rand.IntN(2) == 0 {
-				r.commands, r.changes = r.grantOn(Pick(h.Rand, parents))
-			} else {
-				r.commands, r.changes = h.Steps(1 + h.Rand.IntN(3))
-			}
-			r.now = r.version()
-			r.compareEffect()
-		}
-		if seed%2 == 0 { // addParents leaves little that can move
-			r.compareMove()
-		}
-		r.compareConflicts()
+		compareEffects(h, seed%2 == 1, 2, seen)
 		histories++
 	}
 	t.Logf("%d histories: %v", histories, seen)
@@ -57,6 +39,51 @@ func TestEffectAgreesWithRulesModel(t *testing.T) {
 	}
 }
 
+func TestEffectAgreesWithRulesModelOfLimitedLinks(t *testing.T) {
+	histories, seen := 0, map[string]int{}
+	for seed := range RulesSeeds(testsize.Of(300, 100_000)) {
+		h := NewRulesHistory(t, seed)
+		h.Moves = true
+		h.AddLimits()
+		if seed%8 == 7 {
+			h.AddTeams()
+		}
+		h.Steps(h.Rand.IntN(30)) // short histories have no stops or requirements, which make a preview look further
+		compareEffects(h, seed%5 == 1, 4, seen)
+		histories++
+	}
+	t.Logf("%d histories: %v", histories, seen)
+	for _, name := range []string{"by a limited link", "by a pass", "by a limiting role", "depends on groups", "conflict", "no conflict"} {
+		if seen[name] == 0 && histories >= 300 {
+			t.Errorf("no history had the case %q", name)
+		}
+	}
+}
+
+// compareEffects goes on with a history for some rounds, and compares the effect of each with the model.
+func compareEffects(h *RulesHistory, withParents bool, rounds int, seen map[string]int) {
+	r := &rulesTest{RulesHistory: h, seen: seen, hasFlag: h.Rand.IntN(2) == 0, isOwner: h.Rand.IntN(2) == 0}
+	r.principals = []string{"anna", Pick(h.Rand, RulesUsers[1:]), Pick(h.Rand, RulesGroups), Pick(h.Rand, []string{fsm.Everyone, "nobody"})}
+	var parents []string
+	if withParents {
+		parents = r.addParents()
+	}
+	r.now = r.version()
+	for round := range rounds {
+		if r.was = r.now; round == 0 && parents != nil && h.Rand.IntN(2) == 0 {
+			r.commands, r.changes = r.grantOn(Pick(h.Rand, parents))
+		} else {
+			r.commands, r.changes = h.Steps(1 + h.Rand.IntN(3))
+		}
+		r.now = r.version()
+		r.compareEffect()
+	}
+	if !withParents { // addParents leaves little that can move
+		r.compareMove()
+	}
+	r.compareConflicts()
+}
+
 // addParents makes it likely that a permission and its requirement reach a resource through different parents, and returns those.
 func (r *rulesTest) addParents() (parents []string) {
 	p0, p1 := base.Must(r.Project().Permission("p0")), base.Must(r.Project().Permission("p1"))
@@ -66,7 +93,7 @@ func (r *rulesTest) addParents() (parents []string) {
 	for _, child := range []string{r.URI(), r.URI()} {
 		for range 3 {
 			if parent := r.URI(); r.Apply(&fsm.LinkResource{Scope: r.Scope, URI: child, Parent: parent})[0].Err == nil {
-				r.Model.Links[fsm.Link{Child: child, Parent: parent}], parents = true, append(parents, parent)
+				r.Model.Links[ModelLink{Child: child, Parent: parent}], parents = true, append(parents, parent)
 				r.grantOn(Pick(r.Rand, []string{parent, parent, child}))
 			}
 		}
@@ -287,6 +314,22 @@ func (r *rulesTest) requireTrue(all []fsm.Difference, d fsm.Difference) {
 	r.count("by a requirement", len(r.commands) == 1 && isRule)
 	r.count("unlike everyone", len(r.commands) == 1 && grant != nil && grant.Principal == fsm.Everyone && d.Principal != fsm.Everyone)
 	r.count("through a link", len(r.commands) == 1 && grant != nil && !Matches(grant.URI, uri))
+	if len(r.commands) == 1 {
+		r.countLimits(only, name)
+	}
+}
+
+// countLimits notes whether a command has changed a permission by way of a limit.
+func (r *rulesTest) countLimits(command fsm.Body, permission string) {
+	switch c := command.(type) {
+	case *fsm.PutLink:
+		r.count("by a limited link", c.Pass != ID{} || c.Role != ID{})
+	case *fsm.PutGrant:
+		r.count("by a pass", len(r.now.model.Requires) == 0 && len(c.Permissions) == 1 && r.changes[0].Grant.Permissions[0].Name != permission)
+	case *fsm.DeleteRole:
+		isGranted := func(g ModelGrant) bool { return g.Item == "viewer" || g.Item == "outer" }
+		r.count("by a limiting role", !slices.ContainsFunc(slices.Collect(maps.Keys(r.now.model.Grants)), isGranted))
+	}
 }
 
 // requireCovered fails unless some resources inherit a difference as they would a grant.
@@ -295,15 +338,15 @@ func (r *rulesTest) requireCovered(all []fsm.Difference, q Request, permission s
 		return
 	}
 	this, _ := r.sides(gained)
-	m := RulesModel{Grants: map[ModelGrant]bool{}, Closed: this.model.Closed, Links: this.model.Links, Stops: this.model.Stops}
+	var reported []string
 	for _, d := range all {
 		if isFor(d, q) && d.Permission.Name == permission && d.Gained == gained && (withUnmet || d.UnmetRequirement == nil) {
-			m.Grants[ModelGrant{Principal: q.Principal, Pattern: d.URI, Item: permission}] = true
+			reported = append(reported, d.URI)
 		}
 	}
-	reported := m.For(q)
+	who := this.model.For(q)
 	for i, uri := range RulesResources {
-		if changed&(1<<i) != 0 && !reported.IsGranted(permission, uri) {
+		if changed&(1<<i) != 0 && !who.WouldInherit(reported, permission, uri) {
 			r.failf(all, "no difference says that %+v gains (%t) %s on %s; with unmet ones: %t", q, gained, permission, uri, withUnmet)
 		}
 	}
@@ -449,7 +492,7 @@ func (r *rulesTest) givenBy(state *fsm.State, permissions, roles []ID) []ID {
 	all := slices.Clone(permissions)
 	for permission := range p.Permissions("") {
 		for role := range p.RolesWith(permission) {
-			if slices.Contains(roles, role.ID) || role.Name == "flagged" && len(roles) > 0 {
+			if slices.Contains(roles, role.ID) || (role.Name == "flagged" || role.Name == "viewer") && len(roles) > 0 {
 				all = append(all, permission.ID)
 			}
 		}

@@ -34,6 +34,28 @@ func TestRulesAgreeWithModel(t *testing.T) {
 	}
 }
 
+func TestRulesOfLimitedLinksAgreeWithModel(t *testing.T) {
+	seen, histories := map[string]int{}, 0
+	for seed := range RulesSeeds(testsize.Of(300, 100_000)) {
+		h := NewRulesHistory(t, seed)
+		h.AddLimits()
+		if seed%8 == 7 {
+			h.AddTeams()
+		}
+		for range 3 {
+			h.Steps(1 + h.Rand.IntN(15)) // short histories have no stops or requirements, which select other code
+			compareReads(h, seen)
+		}
+		histories++
+	}
+	t.Logf("%d histories: %v", histories, seen)
+	for _, name := range []string{"pass missing", "role limit", "allowed through a limited link", "dropped from an allowed request"} {
+		if seen[name] == 0 && histories >= 300 {
+			t.Errorf("no history had the case %q", name)
+		}
+	}
+}
+
 // In this history, conditional grants meet seven clauses in several ways each. compareWhere limits the steps of a list.
 func TestConditionalAlternativesDoNotMultiply(t *testing.T) { compareRules(t, 31870, map[string]int{}) }
 
@@ -44,10 +66,17 @@ func compareRules(t *testing.T, seed uint64, seen map[string]int) {
 	}
 	for range 2 {
 		h.Steps(10 + h.Rand.IntN(15))
-		r := &rulesTest{h, h.Project(), seen}
-		r.compareChecks()
-		r.compareWhere()
-		r.compareWho()
+		compareReads(h, seen)
+	}
+}
+
+func compareReads(h *RulesHistory, seen map[string]int) {
+	r := &rulesTest{h, h.Project(), seen}
+	r.compareChecks()
+	r.compareWhere()
+	r.compareWho()
+	if h.HasLimits {
+		r.compareReach()
 	}
 }
 
@@ -78,6 +107,9 @@ func (r *rulesTest) compareChecks() {
 	for range 4 {
 		q := r.Request(Pick(r.Rand, RulesPrincipals))
 		uris, model := []string{Pick(r.Rand, RulesResources), r.URI(), r.URI()}, r.Model.For(q)
+		if r.HasLimits {
+			uris[1] = r.LinkedURI()
+		}
 		uris = slices.Compact(slices.Sorted(slices.Values(uris)))
 		d, err := checker.Check(q.Subject(), uris, RulesPermissions, nil)
 		if err != nil {
@@ -134,10 +166,12 @@ func (r *rulesTest) compareExplanation(q Request, permission, uri string) {
 	}
 	if allowed {
 		r.seen["allowed with requirements"] += min(len(r.p.Terms(wanted)), 1)
+		r.compareSources(q, permission, uri)
 		return
 	}
-	unstopped := *r.Model
-	unstopped.Stops = nil
+	// A stop of another permission can take away a pass, but is not the reason.
+	unstopped := r.Model.Clone()
+	maps.DeleteFunc(unstopped.Stops, func(stop ModelStop, _ bool) bool { return stop.Permission == "" || stop.Permission == permission })
 	switch d := r.p.WhyDenied(who, uri, wanted, 1, 1); {
 	case model.IsGranted(permission, uri):
 		if d.Reason != fsm.DeniedRequirementNotMet || d.Blocked == nil {
@@ -162,10 +196,87 @@ func (r *rulesTest) compareExplanation(q Request, permission, uri string) {
 		if r.seen["stopped"]++; !Matches(stop.URI, uri) {
 			r.seen["stopped on a link"]++
 		}
+	case d.Reason == fsm.LinkLimited:
+		r.compareBlockingLink(q, permission, uri, d.BlockingLink)
 	case d.Reason == fsm.DeniedRequirementNotMet || unstopped.For(q).IsGranted(permission, uri):
+		r.Fatalf("%+v, %s on %s: wrong reason in %+v", q, permission, uri, d)
+	case r.Model.WithoutLimits().Allows(q, permission, uri):
 		r.Fatalf("%+v, %s on %s: wrong reason in %+v", q, permission, uri, d)
 	case len(d.HeldOn) > 0 && !d.HeldConditionally && !model.Allows(permission, d.HeldOn[0]):
 		r.Fatalf("%+v, %s on %s: it is not held on %s", q, permission, uri, d.HeldOn[0])
+	}
+}
+
+// modelLink returns a link with the names of its limits.
+func (r *rulesTest) modelLink(link fsm.Link) ModelLink {
+	named := ModelLink{Child: link.Child, Parent: link.Parent}
+	pass, role := r.p.LimitsOf(link)
+	if pass != nil {
+		named.Pass = pass.Name
+	}
+	if role != nil {
+		named.Role = role.Name
+	}
+	return named
+}
+
+// compareSources fails if a source leads through a link that does not pass on the permission.
+func (r *rulesTest) compareSources(q Request, permission, uri string) {
+	model := r.Model.For(q)
+	for by, err := range r.p.Giving(q.Subject(), uri, r.permission(permission)) {
+		if err != nil {
+			r.Fatalf("%+v, %s on %s: %v", q, permission, uri, err)
+		}
+		for _, link := range by.Links {
+			named := r.modelLink(link)
+			if !model.Follows(named, permission) || !r.Model.Links[named] && !slices.Contains(q.Parents, link) {
+				r.Fatalf("%+v, %s on %s: a source has the link %+v", q, permission, uri, named)
+			}
+			r.count("allowed through a limited link", !link.Limits.IsZero())
+		}
+	}
+}
+
+// compareBlockingLink fails unless a link exists, and blocks a permission in the way that a denial says.
+func (r *rulesTest) compareBlockingLink(q Request, permission, uri string, blocking *fsm.BlockingLink) {
+	if blocking == nil {
+		r.Fatalf("%+v, %s on %s: the denial names no link", q, permission, uri)
+		return
+	}
+	link := r.modelLink(blocking.Link)
+	blocks := link.Role != "" && !r.Model.GivesAlways(link.Role, permission)
+	if blocking.IsPassMissing {
+		blocks = link.Pass != "" && !r.Model.For(q).HoldsPass(link.Pass, link.Child)
+	}
+	if !r.Model.Links[link] || !blocks || !r.Model.WithoutLimits().Allows(q, permission, uri) {
+		r.Fatalf("%+v, %s on %s: %+v does not block it; pass missing: %t", q, permission, uri, link, blocking.IsPassMissing)
+	}
+	r.count("pass missing", blocking.IsPassMissing)
+	r.count("role limit", !blocking.IsPassMissing)
+}
+
+// compareReach reads the patterns of one term as a list filter does.
+func (r *rulesTest) compareReach() {
+	q := Request{Principal: Pick(r.Rand, RulesUsers), Groups: r.Request("").Groups, OnConditions: true}
+	permission, below := Pick(r.Rand, RulesPermissions), r.subtree()
+	who, wanted := q.Subject(), r.permission(permission)
+	term := r.p.WithoutRequirements().WithRestrictionsOf(who, wanted)
+	oneClass := func(alternatives [][]fsm.Condition) int {
+		if len(alternatives) == 0 {
+			return -1
+		}
+		return 0
+	}
+	classes, err := term.Reach(who, []string{below}, wanted, oneClass)
+	if err != nil {
+		r.Fatalf("the reach of %+v with %s: %v", q, permission, err)
+	}
+	patterns, closed, model := slices.Concat(classes...), slices.Collect(maps.Keys(r.Model.Closed)), r.Model.For(q)
+	for _, uri := range RulesResources {
+		isReached := !term.IsBlocked(uri) && slices.ContainsFunc(patterns, func(pattern string) bool { return applies(pattern, closed, uri) })
+		if Matches(below, uri) && isReached != model.IsGranted(permission, uri) {
+			r.Fatalf("the reach of %+v with %s below %s has %s: %t, in %v", q, permission, below, uri, isReached, patterns)
+		}
 	}
 }
 
@@ -269,6 +380,9 @@ func (r *rulesTest) compareWho() {
 	q.Groups = nil
 	wanted, allows := r.wanted(&q)
 	list := fsm.HolderList{Subject: q.Subject(), URI: r.URI(), Wanted: wanted, Below: r.Rand.IntN(2) == 0, Expand: r.Rand.IntN(2) == 0}
+	if r.HasLimits {
+		list.URI = r.LinkedURI()
+	}
 	if list.Subject.OnConditions = wanted != nil && r.Rand.IntN(4) == 0; list.Below {
 		list.URI = r.subtree()
 	}
