@@ -115,8 +115,9 @@ func (s *State) AccessUnchanged(since Since, scope Scope, sources *AccessSources
 	return base.OrNil(err)
 }
 
-// reachedRecords are the principals, roles and permissions that the grants on some sources name now. One that they named only at the
-// time of the token has left through a change of a grant or of a record that they still name, or through its deletion.
+// reachedRecords are the principals, roles and permissions that the grants on some sources, and the limits of their links, name now.
+// One that they named only at the time of the token has left through a change of a grant, of a link or of a record that they still name,
+// or through its deletion.
 type reachedRecords struct {
 	project    *Project
 	sources    *AccessSources
@@ -172,6 +173,39 @@ func (r *reachedRecords) load() {
 	}
 	for _, uri := range r.sources.Resources {
 		r.addGrantsNear(uri, false)
+	}
+	if r.project.HasLimitedLinks() {
+		r.addLimits()
+	}
+}
+
+// addLimits adds the passes and roles of the links on, above and within the sources.
+func (r *reachedRecords) addLimits() {
+	uris := r.sources.Resources
+	if subtree := r.sources.Subtree; subtree != "" {
+		for link := range r.project.LinksFrom(subtree, Link{}) {
+			r.addLimitsOf(link)
+		}
+		uris = append(slices.Clone(uris), subtree)
+	}
+	seen := map[string]bool{"/": true}
+	for _, uri := range uris {
+		for ; !seen[uri] && project.ViewOf(r.project).Budget().Spend(project.ResourceSteps); uri = eval.Parent(uri) {
+			seen[uri] = true
+			for _, link := range r.project.LinksOf(uri) {
+				r.addLimitsOf(link)
+			}
+		}
+	}
+}
+
+func (r *reachedRecords) addLimitsOf(link Link) {
+	pass, role := r.project.LimitsOf(link)
+	if pass != nil {
+		r.ids[pass.ID] = true
+	}
+	if role != nil {
+		r.addRole(role)
 	}
 }
 

@@ -64,6 +64,11 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*preview.De
 			target(c.Scope, c.Parent)
 		case *UnlinkResource:
 			target(c.Scope, c.URI)
+		case *PutLink:
+			target(c.Scope, c.URI)
+			target(c.Scope, c.Parent)
+		case *DeleteLink:
+			target(c.Scope, c.URI)
 		case *SetDisplayName:
 			target(c.Scope, c.URI)
 		case *CloseResource:

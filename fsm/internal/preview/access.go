@@ -25,7 +25,7 @@ type access struct {
 type way struct {
 	limit    limit
 	until    int64
-	isPublic bool // it takes only grants to everyone
+	isPublic bool // it takes only grants to everyone, also for passes
 }
 
 // noGrants is never changed, since it has too few entries for an index.
@@ -50,17 +50,31 @@ func (e *Effect) accessOf(s *side, principal string, lists []heldList) *access {
 	return a
 }
 
-// ancestry returns a place and the resources from which it inherits a permission, or nothing if a stop blocks it.
-func (a *access) ancestry(permission number, place string) eval.Ancestry {
+// barrier returns the stops of the principal for a permission.
+func (a *access) barrier(permission number) eval.Barrier {
+	if !a.hasStops {
+		return eval.Barrier{}
+	}
+	return eval.Barrier{Stops: a.project.ResourceStopIndex(), Principal: a.principal, Target: eval.Target(permission)}
+}
+
+// lineage returns a place and the resources from which it inherits a permission, or nothing if a stop blocks it.
+func (a *access) lineage(permission number, place string) lineage {
 	p := a.project
-	graph := eval.Graph{Closed: p.ClosedSet(), Stored: p.LinkIndex(), Budget: p.Budget()}
-	if a.hasStops {
-		graph.Barrier = eval.Barrier{Stops: p.ResourceStopIndex(), Principal: a.principal, Target: eval.Target(permission)}
-	}
+	graph := eval.Graph{Closed: p.ClosedSet(), Stored: p.LinkIndex(), Barrier: a.barrier(permission), Budget: p.Budget()}
 	if !p.Budget().Spend(project.LookSteps) || graph.Barrier.Blocks(place, p.Budget()) || a.hasStops && a.isBlockedOnceMoved(permission, place) {
-		return nil
+		return lineage{}
 	}
-	return graph.Ancestors(nil, place)
+	if !a.effect.hasLinkLimits {
+		return lineage{ancestry: graph.Ancestors(nil, place)}
+	}
+	g := &gate{access: a, permission: permission}
+	graph.Gate = g
+	all := lineage{ancestry: graph.Ancestors(nil, place)}
+	if len(all.ancestry) > 1 && (g.isNarrowed || a.effect.comparesLinkExpiries()) {
+		all.routes = g.routesTo(all.ancestry)
+	}
+	return all
 }
 
 // isBlockedOnceMoved reports whether a stop that an unfinished move has yet to carry will block a place.
@@ -99,12 +113,16 @@ func (a *access) granted(permission number, place string, isTerm bool) (ways []w
 	if !hasOwn && !hasPublic {
 		return nil
 	}
-	ancestry := a.ancestry(permission, place)
+	from := a.lineage(permission, place)
 	add := func(list *grantList, isPublic bool) {
-		for i, at := range list.applying(permission, ancestry, a.project.Budget()) {
-			if g := list.all[i]; at == 0 || !g.isRestricted() || !a.project.IsRedacted(ancestry[at].URI) {
-				ways = a.effect.withWay(ways, way{g.limit, g.until, isPublic})
+		for i, at := range list.applying(permission, from.ancestry, a.project.Budget()) {
+			g, r := list.all[i], from.routeTo(at)
+			g.until = min(g.until, r.until)
+			if at > 0 && g.isRestricted() && a.project.IsRedacted(from.ancestry[at].URI) {
+				continue
 			}
+			isAllPublic := isPublic && r.publicUntil >= g.until
+			ways = a.effect.withWay(ways, way{g.limit, g.until, isAllPublic})
 		}
 	}
 	// Of equivalent ways the first is kept. So a principal is named for its own grant of a permission, but not for that of a term.

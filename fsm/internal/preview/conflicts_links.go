@@ -17,7 +17,7 @@ func (d *Dependencies) sourcesOf(c *Change) []string {
 	switch {
 	case c.Action == journal.Opened:
 		return d.after.Ancestors(c.Grant.URI, nil)
-	case c.Action == journal.Linked && !d.after.IsClosed(c.Grant.URI) && d.after.HasLink(project.Link{Child: c.Grant.URI, Parent: c.Parent}):
+	case c.Action == journal.Linked && !d.after.IsClosed(c.Grant.URI) && slices.Contains(d.after.Parents(c.Grant.URI), c.Parent):
 		return append(d.after.Ancestors(c.Parent, nil), c.Parent)
 	}
 	return nil

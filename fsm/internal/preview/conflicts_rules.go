@@ -10,12 +10,13 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// ruleDependencies are what an effect depends on through requirements and stops on resources. A later change of those can widen a gain as
-// well as a loss, so both directions conflict.
+// ruleDependencies are what an effect depends on through requirements, stops on resources and limited links. A later change of those can
+// widen a gain as well as a loss, so both directions conflict.
 type ruleDependencies struct {
 	*effectSearch                 // has the zone, and the affected permissions with their terms and dependents
 	changed       map[number]bool // the affected permissions without those
-	// lifts says that a requirement changes or a stop is lifted, so the effect also depends on the grants of the permissions themselves.
+	// lifts says that a requirement changes, a stop is lifted, or a limited link passes on something else. Then the effect also depends on
+	// the grants of the permissions themselves.
 	lifts bool
 	// widens says that the changes may give access.
 	widens bool
@@ -23,6 +24,11 @@ type ruleDependencies struct {
 	// member of any group may be affected. Otherwise groups has those of the affected users.
 	anyone, hasRoles, hasGroups bool
 	groups                      map[string]bool
+
+	// These describe the limited links that the zone inherits through. limitingRoles has the included ones too.
+	hasLimitedLinks bool
+	usedPasses      map[number]bool
+	limitingRoles   map[sideRole]bool
 
 	holdsChanged, holdsNeeded map[string]bool // caches, by principal
 }
@@ -35,6 +41,7 @@ func (d *Dependencies) onRules() *ruleDependencies {
 	s := newSearch(newEffect(d.before.Project, d.after.Project))
 	r := &ruleDependencies{
 		effectSearch: s, groups: map[string]bool{}, holdsChanged: map[string]bool{}, holdsNeeded: map[string]bool{},
+		usedPasses: map[number]bool{}, limitingRoles: map[sideRole]bool{},
 	}
 	d.ruled = r
 	for _, c := range d.changes {
@@ -48,10 +55,18 @@ func (d *Dependencies) onRules() *ruleDependencies {
 	for _, m := range d.moves {
 		s.relinked[m.From], s.relinked[m.To], s.all, r.widens = true, true, true, true
 	}
+	if s.concernsPass() {
+		for _, scope := range s.scopes {
+			s.passPatterns[scope] = true
+		}
+	}
+	s.addRoleLinks()
+	s.addPassLinks()
 	for _, uri := range slices.AppendSeq(s.scopes, maps.Keys(s.relinked)) {
 		s.addPlace(uri)
 	}
-	r.lifts, r.widens = r.lifts || len(s.reruled) > 0, r.widens || len(s.reruled) > 0
+	r.lifts = r.lifts || len(s.reruled) > 0 || s.changesLimits
+	r.widens = r.widens || len(s.reruled) > 0 || s.changesLimits
 	r.anyone, r.hasRoles = len(s.reruled)+len(s.relinked) > 0 || s.holders[base.Everyone], len(s.scopes) > 0
 	r.hasGroups = r.hasRoles || base.Any(maps.Keys(s.holders), project.IsGroup)
 	for holder := range s.holders {
@@ -64,15 +79,22 @@ func (d *Dependencies) onRules() *ruleDependencies {
 	r.changed = maps.Clone(s.concerned)
 	s.useRules(s.concernTerms(), false)
 	s.findZone(true, true)
+	r.addLimits()
 	return r
 }
 
 // dependsOnGrants reports whether the effect depends on other grants than those that the changes name.
 func (d *Dependencies) dependsOnGrants() bool {
-	return (d.liftsStop || d.before.HasRequirements() || d.after.HasRequirements()) && (d.onRules().lifts || d.ruled.rules.hasTerms)
+	hasRules := func(p project.View) bool { return p.HasRequirements() || p.HasLimitedLinks() }
+	if !d.liftsStop && !hasRules(d.before) && !hasRules(d.after) {
+		return false
+	}
+	r := d.onRules()
+	return r.lifts || r.rules.hasTerms || r.hasLimitedLinks
 }
 
-// changesRules reports whether a later change of a requirement, of a stop, or of who is granted a required permission can alter the effect.
+// changesRules reports whether a later change can alter the effect: one of a requirement, a stop or a limiting role, or of who is granted
+// a required permission or a pass.
 func (d *Dependencies) changesRules(c *Change) bool {
 	switch {
 	case c.Type == journal.TypePermission:
@@ -108,7 +130,7 @@ func (r *ruleDependencies) changesGrants(c *Change) bool {
 	case journal.TypeGroup, journal.TypePushedGroup: // its grants are gone, so any of them may have mattered
 		return c.Action == journal.Deleted && r.isRelevant(cmp.Or(p.ScopeOfPrincipal(c.Name), "/"))
 	case journal.TypeRole:
-		return r.isRelevant(cmp.Or(p.ScopeOf(c.Name), "/")) && r.changesRole(c)
+		return r.changesLimitingRole(c) || r.isRelevant(cmp.Or(p.ScopeOf(c.Name), "/")) && r.changesRole(c)
 	case journal.TypeResource:
 		return r.widens && r.isRelevant(c.Grant.URI)
 	case journal.TypeLink:
@@ -142,11 +164,15 @@ func (r *ruleDependencies) numberOf(id ID) (_ number, ok bool) {
 
 func (r *ruleDependencies) isAffected(permission ID) bool {
 	n, ok := r.numberOf(permission)
-	return ok && r.isConcerned(n)
+	return ok && (r.isConcerned(n) || r.usedPasses[n])
 }
 
 // isNeeded reports whether the effect depends on the grants of a permission: an affected one requires it, or it requires one that changes.
+// It also depends on those of the passes.
 func (r *ruleDependencies) isNeeded(n number) bool {
+	if r.usedPasses[n] {
+		return true
+	}
 	return n != stopped && r.isConcerned(n) && (r.lifts || slices.ContainsFunc([]*side{&r.before, &r.after}, func(s *side) bool {
 		permission, ok := s.project.PermissionTable().ByNumber(n)
 		return ok && r.budget.Spend(project.ResolveSteps) &&

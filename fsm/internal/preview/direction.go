@@ -88,7 +88,7 @@ func DirectionOf(before, after *project.Organisation, changes []Change, budget *
 // directionOf is DirectionOfAction, made more precise by the two versions of the record.
 func (e *Effect) directionOf(c *Change) Direction {
 	switch c.Type {
-	case journal.TypeGrant, journal.TypeMembership, journal.TypeKey:
+	case journal.TypeGrant, journal.TypeMembership, journal.TypeKey, journal.TypeLink:
 		switch {
 		case c.Action == journal.Updated:
 			return Direction{project.IsLater(c.Until, c.Before.Until), project.IsLater(c.Before.Until, c.Until)}

@@ -51,7 +51,9 @@ type Effect struct {
 	withExpiries  bool
 	withUnmet     bool
 	steps         int    // that the budget is expected to have
-	rules         *rules // nil unless requirements or stops on resources matter
+	rules         *rules // nil unless requirements, stops on resources or the limits of links matter
+	// hasLinkLimits says that a link of either side has limits or expires.
+	hasLinkLimits bool
 	// rewrite, if set, turns the differences of a principal into those that are reported.
 	rewrite func([]Difference) []Difference
 	shared  sharing
@@ -75,6 +77,8 @@ type side struct {
 	readable            map[string][]string   // by resource, the inherited patterns that are not redacted
 	terms               map[number][]term     // caches termsOf
 	parents             *project.ParentSearch // see parentSearch
+	passed              map[[2]number]bool    // caches passesOn
+	passItems           map[number]bool       // caches itemGivesPass
 }
 
 // limited is a permission with optional conditions.
@@ -93,7 +97,7 @@ type granted struct {
 func newEffect(before, after *Project) *Effect {
 	return &Effect{
 		before: newSide(before), after: newSide(after), region: "/", concerned: map[number]bool{}, wildCovers: map[string]bool{}, limits: newLimits(),
-		steps: effectSteps,
+		steps: effectSteps, hasLinkLimits: hasLinkLimits(before) || hasLinkLimits(after),
 	}
 }
 

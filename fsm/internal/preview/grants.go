@@ -168,9 +168,14 @@ func (e *Effect) appendPlaces(places []string, s *side, pattern string) []string
 
 func (e *Effect) isConcerned(permission number) bool { return e.all || e.concerned[permission] }
 
-// given returns the affected permissions that the value of a grant gives.
+// isCompared reports whether the lists have the grants of a permission. Those of a pass decide what links pass on.
+func (e *Effect) isCompared(permission number) bool {
+	return e.isConcerned(permission) || e.isPass(permission)
+}
+
+// given returns the affected permissions and the passes that the value of a grant gives.
 func (e *Effect) given(s *side, value string) []limited {
-	return cached(s.gives, value, func() []limited { return e.gives(s, packed.Set(value), e.isConcerned) })
+	return cached(s.gives, value, func() []limited { return e.gives(s, packed.Set(value), e.isCompared) })
 }
 
 // itemGives returns all that one permission or role gives.

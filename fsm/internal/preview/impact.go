@@ -245,6 +245,9 @@ func (e *Effect) classOf(principal string, had, has []heldList) (_ *impactClass,
 		}
 	}
 	s.appendKey(ranks...)
+	if e.comparesLinkExpiries() { // those are in no list
+		s.appendKey(times...)
+	}
 	class, known := s.classes[string(s.key)]
 	if !known {
 		if class = (&impactClass{times: times}); e.rules != nil {

@@ -13,6 +13,7 @@ import (
 // number of descendants. Requirements are the exception: see zone.
 
 // inherits returns, in order, the patterns whose grants apply to a place only through links. The place is given by its reported path.
+// The result is the same for all principals and permissions, so it must not be used if there are stops or limited links.
 func (s *side) inherits(place string) []string {
 	if s.project.LinkIndex() == nil || s.within != "" { // a moved resource has no links below it, and addInherited covers those above
 		return nil
@@ -59,12 +60,12 @@ func (s *side) readableOn(uri string) []string {
 	return cached(s.readable, uri, func() []string { return s.project.InheritedPatterns(uri, nil) })
 }
 
-// addRelinked adds the grants that a resource inherits through links on one side only. With stops it adds all that it inherits, since
-// they can block the route that both sides have.
+// addRelinked adds the grants that a resource inherits through links on one side only. With stops or limits it adds all that it inherits,
+// since they can block the route that both sides have.
 func (s *effectSearch) addRelinked(uri string) {
 	for _, sides := range [][2]*side{{&s.before, &s.after}, {&s.after, &s.before}} {
 		this, other := sides[0], sides[1]
-		s.addInherited(this, uri, uri, func(pattern string) bool { return s.hasStops() || !other.applies(pattern, uri) })
+		s.addInherited(this, uri, uri, func(pattern string) bool { return s.hasStops() || s.hasLinkLimits || !other.applies(pattern, uri) })
 	}
 }
 

@@ -103,7 +103,7 @@ func effectOfMove(before, after *Project, m Move, unfinished bool) *Effect {
 			}
 		}
 	}
-	if e.hasRequirements() || e.hasStops() {
+	if e.hasRequirements() || e.hasStops() || e.hasLinkLimits {
 		found.found = map[string]bool{m.From: true, m.To: true}
 		found.useRules(e.hasRequirements(), true)
 		found.finishWithRules(true, false)

@@ -11,14 +11,17 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// With requirements or stops on resources, a grant alone does not tell where a principal has access. An effect then reads the grants around
-// the changes (zone.go), finds the places where a difference can start (walk.go), and evaluates both sides at each of them (access.go).
+// With requirements, stops on resources or limited links, a grant alone does not tell where a principal has access. An effect then reads
+// the grants around the changes (zone.go), finds the places where a difference can start (walk.go), and evaluates both sides at each of
+// them (access.go).
 
 // rules is the state of such an effect.
 type rules struct {
 	zone *zone // nil if the whole project is compared
 	// hasTerms says that an affected permission has requirements. isRerouted says that links, closed resources or paths have changed.
 	hasTerms, isRerouted bool
+	// reroutesPasses says that the changes can alter what reaches the places through a link with a pass, other than by a grant above it.
+	reroutesPasses bool
 	// touched has the permissions whose requirements differ, and those that were found to be granted differently.
 	touched    map[number]bool
 	isCompared bool             // whether touched is complete
@@ -137,7 +140,7 @@ func (e *Effect) concernTerms() bool {
 	return len(dependents) > 0
 }
 
-// useRules makes the effect take requirements and stops into account.
+// useRules makes the effect take requirements, stops and the limits of links into account.
 func (s *effectSearch) useRules(hasTerms, isRerouted bool) {
 	s.rules = &rules{hasTerms: hasTerms, isRerouted: isRerouted, touched: maps.Clone(s.reruled), samePublic: map[number]bool{}, stops: map[string]limit{}}
 	for _, side := range s.sides() { // the grants to everyone are kept apart, since a group has them for requirements only
@@ -147,8 +150,10 @@ func (s *effectSearch) useRules(hasTerms, isRerouted bool) {
 
 // finishWithRules sets the places and the principals of an effect with rules.
 func (s *effectSearch) finishWithRules(isDeep, descends bool) {
-	if s.findZone(isDeep, descends); s.holders[base.Everyone] {
-		s.addUnlikeEveryone(isDeep)
+	s.findZone(isDeep, descends)
+	s.rules.reroutesPasses = (isDeep || s.rules.isRerouted || s.changesLimits) && s.hasPassLinks()
+	if s.holders[base.Everyone] {
+		s.addUnlikeEveryone(isDeep || s.rules.reroutesPasses)
 	}
 	s.Effect.principals = s.principals()
 }
@@ -199,7 +204,7 @@ func (e *Effect) appendStops(all []granted, s *side, principal string) []granted
 // DependsOnGroups reports whether a group without stored members has only part of what an affected permission takes. A request can send it
 // together with other groups, so principals that the effect does not name may gain or lose access. It is cheaper after Impacts has run.
 func (e *Effect) DependsOnGroups() bool {
-	if e.rules == nil || !e.rules.hasTerms {
+	if e.rules == nil || !e.rules.hasTerms && !e.rules.reroutesPasses {
 		return false
 	}
 	if !e.rules.isCompared {
@@ -207,7 +212,7 @@ func (e *Effect) DependsOnGroups() bool {
 		}
 	}
 	affected := slices.Sorted(maps.Keys(e.dependingOn(e.rules.touched)))
-	if len(affected) == 0 {
+	if len(affected) == 0 && !e.rules.reroutesPasses {
 		return false
 	}
 	seen, budget := map[string]bool{base.Everyone: true}, e.before.project.Budget()
@@ -222,12 +227,15 @@ func (e *Effect) DependsOnGroups() bool {
 }
 
 // hasPart reports whether a group has no stored members, and is granted one of some permissions, or a term of it, where it lacks that
-// permission.
+// permission. It also reports a group that has only one half of what a link with a pass takes.
 func (e *Effect) hasPart(s *side, group string, permissions []number) bool {
 	for range s.project.Members(group, "") {
 		return false
 	}
 	a := e.accessOf(s, group, e.have(s, group))
+	if e.rules.reroutesPasses && e.hasPartOfRoute(a) {
+		return true
+	}
 	for _, n := range permissions {
 		terms := s.termsOf(n)
 		if !s.project.Budget().Spend(project.ResolveSteps) || !slices.ContainsFunc(terms, term.takesGrant) {

@@ -71,6 +71,9 @@ func (m *tracker) commands(lines string) (all []*fsm.Command) {
 func (m *tracker) body(verb, first, second string, rest []string) fsm.Body {
 	permissions, roles := m.items(rest)
 	required := []fsm.RequiredPermission{{ID: m.ids[second], On: strings.Join(rest, "")}}
+	if command := m.linkCommand(verb, first, second, rest); command != nil {
+		return command
+	}
 	return map[string]fsm.Body{
 		"grant":   &fsm.PutGrant{Scope: m.Scope, Principal: first, URI: second, Permissions: permissions, Roles: roles},
 		"revoke":  &fsm.Revoke{Scope: m.Scope, Principal: first, URI: second, Permissions: permissions, Roles: roles},
@@ -80,6 +83,9 @@ func (m *tracker) body(verb, first, second string, rest []string) fsm.Body {
 		"waive":   &fsm.UpdateRules{Scope: m.Scope, Permission: m.ids[first], Remove: required},
 		"join":    &fsm.AddMembers{Scope: m.Scope, Group: second, Members: []string{first}},
 		"link":    &fsm.LinkResource{Scope: m.Scope, URI: first, Parent: second},
+		"leave":   &fsm.RemoveMembers{Scope: m.Scope, Group: second, Members: []string{first}},
+		"delete":  &fsm.DeleteRole{Scope: m.Scope, ID: m.ids[first]},
+		"restore": &fsm.UndeleteRole{Scope: m.Scope, ID: m.ids[first], Name: first},
 		"close":   &fsm.CloseResource{Scope: m.Scope, URI: first},
 		"move":    &fsm.MoveResource{Scope: m.Scope, From: first, To: second},
 		"role":    &fsm.UpdateRole{Scope: m.Scope, ID: m.ids[first], Permissions: append(permissions, m.ids[second])},
@@ -246,20 +252,28 @@ func TestEffectWithRules(t *testing.T) {
 		},
 		{"a move from under a stop", "grant anna /ws read; stop anna /ws/1", "move /ws/1/a /ws/2/a", "anna +read /ws/2/a"},
 	} {
-		m := newTracker(t, test.given)
-		trial, after, bodies := m.try(test.change)
-		e := fsm.EffectOf(m.Project(), after, trial.Changes()).WithExpiries()
-		if move, ok := bodies[0].(*fsm.MoveResource); ok {
-			e = slices.Collect(fsm.MovedEffects(m.Project(), after, []*fsm.MoveResource{move}, false))[0]
-		}
-		got := describe(slices.Collect(e.WithUnmet().Differences(""))...)
-		if e.DependsOnGroups() {
-			got = append(got, "depends on groups")
-		}
-		if strings.Join(got, ", ") != test.want || e.IsPartial() {
-			t.Errorf("%s:\n got %s\nwant %s", test.name, strings.Join(got, ", "), test.want)
+		if got := newTracker(t, test.given).effectOf(test.change); got != test.want {
+			t.Errorf("%s:\n got %s\nwant %s", test.name, got, test.want)
 		}
 	}
+}
+
+// effectOf describes the effect of some lines.
+func (m *tracker) effectOf(lines string) string {
+	m.T.Helper()
+	trial, after, bodies := m.try(lines)
+	e := fsm.EffectOf(m.Project(), after, trial.Changes()).WithExpiries()
+	if move, ok := bodies[0].(*fsm.MoveResource); ok {
+		e = slices.Collect(fsm.MovedEffects(m.Project(), after, []*fsm.MoveResource{move}, false))[0]
+	}
+	got := describe(slices.Collect(e.WithUnmet().Differences(""))...)
+	if e.DependsOnGroups() {
+		got = append(got, "depends on groups")
+	}
+	if e.IsPartial() {
+		got = append(got, "partial")
+	}
+	return strings.Join(got, ", ")
 }
 
 // The stops and grants that later calls of a large move will carry count as moved.

@@ -9,6 +9,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
@@ -32,6 +33,9 @@ type effectSearch struct {
 	relinked     map[string]bool // resources that are linked, unlinked, closed or opened
 	reruled      map[number]bool // permissions whose terms differ
 	changesStops bool
+	// passPatterns are where a pass may have other holders now. changesLimits says that this, or a limiting role, concerns a link.
+	passPatterns  map[string]bool
+	changesLimits bool
 }
 
 type sideName struct {
@@ -50,7 +54,7 @@ func newSearch(e *Effect) *effectSearch {
 	return &effectSearch{
 		Effect: e, budget: e.before.project.Budget(),
 		holders: map[string]bool{}, found: map[string]bool{}, read: map[sideName]bool{}, listed: map[sideName]bool{},
-		relinked: map[string]bool{}, reruled: map[number]bool{},
+		relinked: map[string]bool{}, reruled: map[number]bool{}, passPatterns: map[string]bool{},
 	}
 }
 
@@ -68,12 +72,17 @@ func effectWithin(before, after *Project, changes []Change, steps, sample int) *
 	for i := range changes {
 		s.addChange(&changes[i])
 	}
+	s.addRoleLinks()
+	s.addRedefined()
+	s.addPassLinks()
 	hasTerms := e.concernTerms()
-	if hasTerms || e.hasStops() {
+	if hasTerms || e.hasStops() || e.hasLinkLimits {
 		s.useRules(hasTerms, len(s.relinked) > 0)
 	}
-	s.addRedefined()
 	for _, uri := range slices.Sorted(maps.Keys(s.relinked)) {
+		if s.changesLimits && !s.hasRoom(0) { // a role can limit any number of links
+			break
+		}
 		s.addRelinked(uri)
 	}
 	if s.addClosed(); e.rules != nil {
@@ -94,6 +103,7 @@ func (s *effectSearch) addChange(c *Change) {
 	case c.Type == journal.TypeGrant:
 		s.add(c.Grant.Principal, c.Grant.URI)
 		s.concern(c.Grant)
+		s.notePasses(c.Grant)
 	case c.Type == journal.TypeMembership:
 		s.addAll(c.Grant.Principal, c.Name)
 	case c.Type == journal.TypePrincipal: // a stopped principal has no access
@@ -111,11 +121,13 @@ func (s *effectSearch) addChange(c *Change) {
 		}
 	case c.Type == journal.TypeResource:
 		s.closed, s.relinked[c.Grant.URI], s.all = s.closed.Add(c.Grant.URI), true, true
+		s.passPatterns[c.Grant.URI] = true // a pass that was granted above it does not reach the links below it
 	case c.Type == journal.TypeLink:
 		s.relinked[c.Grant.URI], s.all = true, true
 	case c.Type == journal.TypeResourceStop:
 		s.add(c.Grant.Principal, c.Grant.URI)
 		s.concern(c.Grant)
+		s.notePasses(c.Grant)
 		s.changesStops, s.all = true, s.all || len(c.Grant.Permissions) == 0
 	}
 }
@@ -214,11 +226,14 @@ func (s *effectSearch) addAll(holder, principal string) {
 				continue
 			}
 			s.read[sideName{side, name}] = true
-			for pattern := range side.project.GrantIndexOf(name).Held(name, "") {
+			for pattern, value := range side.project.GrantIndexOf(name).Held(name, "") {
 				if s.found == nil || !s.budget.Spend(project.LookSteps) {
 					return
 				}
 				s.addPlace(pattern)
+				if s.givesPass(side, packed.Set(value)) {
+					s.passPatterns[pattern] = true
+				}
 			}
 		}
 	}

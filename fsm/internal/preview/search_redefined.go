@@ -24,6 +24,7 @@ const (
 func (s *effectSearch) addRedefined() {
 	slices.SortFunc(s.scopes, project.ByAncestry)
 	differs, last, carriers := map[string]bool{}, "", s.carriers() // many grants have the same value
+	concernsPass := s.concernsPass()
 	for _, scope := range s.scopes {
 		if last != "" && index.Covers(last, scope) {
 			continue
@@ -40,6 +41,9 @@ func (s *effectSearch) addRedefined() {
 			}
 			if is {
 				s.add(g.Principal, g.Pattern)
+			}
+			if is && concernsPass {
+				s.passPatterns[g.Pattern] = true
 			}
 			if scanned++; scope == "/" && s.isHopeless(scanned, len(s.holders)-known) {
 				// The members of the groups that were found get a sample's worth of steps, too.

@@ -35,8 +35,10 @@ type comparison struct {
 	had, has *access
 	// omitsPublic says that the principal gains and loses by grants to everyone just what everyone does, which is reported once.
 	omitsPublic bool
-	budget      *eval.Budget
-	lastStep    int
+	// passesDiffer says that the principal holds a pass on one side only, so that a link may work only there.
+	passesDiffer bool
+	budget       *eval.Budget
+	lastStep     int
 }
 
 // A finding is a way that the other side lacks, or has only until an earlier time.
@@ -58,6 +60,7 @@ func (e *Effect) compareWithRules(principal string, had, has []heldList) (all []
 		budget: budget, lastStep: budget.Used() + e.steps/3,
 	}
 	c.omitsPublic = e.isLikeEveryone(principal) && len(c.had.own.of(stopped))+len(c.has.own.of(stopped)) == 0
+	c.passesDiffer = c.hasDifferentPasses()
 	var expiries []Difference
 	for _, sides := range [...][2]*access{{c.had, c.has}, {c.has, c.had}} {
 		this := sides[0]
@@ -100,16 +103,28 @@ func (c *comparison) isSame(permission number) bool {
 	return isEqual(c.had.own, c.has.own) && cached(c.rules.samePublic, permission, func() bool { return isEqual(had, has) })
 }
 
+func (c *comparison) hasDifferentPasses() bool {
+	if !c.hasLinkLimits {
+		return false
+	}
+	differs := func(n number) bool { return c.isPass(n) && !c.isSame(n) }
+	return slices.ContainsFunc([]*grantList{c.had.own, c.has.own, c.had.public, c.has.public}, func(l *grantList) bool {
+		return slices.ContainsFunc(l.permissions(), differs)
+	})
+}
+
 // run returns the findings that no other one implies, in order.
 func (w *walk) run() []finding {
 	differs := func(t term) bool { return !w.isSame(t.permission) }
-	isRerouted := w.rules.isRerouted || !w.isSame(stopped) || !slices.EqualFunc(w.terms, w.otherTerms, term.isSame)
+	isRerouted := w.rules.isRerouted || w.passesDiffer || !w.isSame(stopped) || !slices.EqualFunc(w.terms, w.otherTerms, term.isSame)
 	if !isRerouted && w.isSame(w.permission) && !slices.ContainsFunc(w.terms, differs) {
 		return nil
 	}
 	hasChoices := slices.ContainsFunc(w.terms, func(t term) bool { return t.or })
-	// A stop can block the route of one term alone, and a term with a pattern is checked elsewhere for a linked resource.
-	w.isUneven = isRerouted || slices.ContainsFunc(w.terms, func(t term) bool { return w.this.hasStops || t.On != "" && (hasChoices || differs(t)) })
+	// A stop or a limiting role can block the route of one term alone, and a term with a pattern is checked elsewhere for a linked resource.
+	w.isUneven = isRerouted || slices.ContainsFunc(w.terms, func(t term) bool {
+		return w.this.hasStops || w.hasLinkLimits && differs(t) || t.On != "" && (hasChoices || differs(t))
+	})
 	if w.links = w.this.project.LinkIndex(); w.links != nil && w.rules.zone != nil {
 		w.links = w.rules.zone.links
 	}
@@ -128,13 +143,14 @@ func (w *walk) run() []finding {
 func (w *walk) begin() {
 	own, public := w.this.own, w.this.public
 	hasOwn := len(own.of(w.permission)) > 0 || slices.ContainsFunc(w.terms, func(t term) bool { return len(own.of(t.permission)) > 0 })
-	if w.omitsPublic && !hasOwn {
+	hasOwnPass := w.hasLinkLimits && slices.ContainsFunc(own.permissions(), w.isPass)
+	if w.omitsPublic && !hasOwn && !hasOwnPass {
 		return
 	}
 	for _, g := range own.of(w.permission) {
 		w.add(g.pattern)
 	}
-	if !w.this.isGroup && (!w.omitsPublic || len(w.terms) > 0) {
+	if !w.this.isGroup && (!w.omitsPublic || len(w.terms) > 0 || hasOwnPass) {
 		for _, g := range public.of(w.permission) {
 			w.add(g.pattern)
 		}
@@ -371,9 +387,12 @@ func (w *walk) reduced() (all []finding) {
 		list.all[i] = f.granted
 	}
 	for i, f := range w.found {
-		isImplied, ancestry := false, w.this.ancestry(w.permission, f.pattern)
-		for other, at := range list.applying(w.permission, ancestry, w.budget) {
-			if isImplied = other != i && w.implies(w.found[other], f) && (at == 0 || !w.this.project.IsRedacted(ancestry[at].URI)); isImplied {
+		isImplied, from := false, w.this.lineage(w.permission, f.pattern)
+		for other, at := range list.applying(w.permission, from.ancestry, w.budget) {
+			wide := w.found[other]
+			wide.until = min(wide.until, from.routeTo(at).until)
+			isImplied = other != i && w.implies(wide, f) && (at == 0 || !w.this.project.IsRedacted(from.ancestry[at].URI))
+			if isImplied {
 				break
 			}
 		}

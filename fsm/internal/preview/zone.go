@@ -22,6 +22,9 @@ type zone struct {
 	isLinked    map[string]bool // the places that only links lead to
 	links       *eval.Links     // those of both sides that the places and subtrees inherit through
 	overlapping map[string]bool // caches overlaps
+	// limited has those of the links that have limits. Some may come twice.
+	limited          []eval.Link
+	hasExpiringLinks bool
 }
 
 // zoneLinkSteps is the cost of copying a link.
@@ -133,7 +136,8 @@ func (z *zoneSearch) addAncestors() bool {
 	}
 	queue, seen := slices.Sorted(maps.Keys(z.found)), map[string]bool{}
 	add := func(link eval.Link) bool {
-		if z.copied = append(z.copied, link); !z.found[link.Parent] && !z.contains(link.Parent) {
+		z.copy(link)
+		if !z.found[link.Parent] && !z.contains(link.Parent) {
 			z.addPlace(link.Parent)
 			z.isLinked[link.Parent], queue = true, append(queue, link.Parent)
 		}
@@ -159,13 +163,26 @@ func (z *zoneSearch) addAncestors() bool {
 		for ; uri != "/" && !seen[uri] && z.goesOn(project.ResourceSteps); uri = eval.Parent(uri) {
 			seen[uri] = true
 			for _, links := range z.indexes {
-				for _, parent := range links.Parents(uri) {
-					add(eval.Link{Child: uri, Parent: parent})
+				for link := range links.Of(uri) {
+					add(link)
 				}
 			}
 		}
 	}
 	return z.goesOn(0)
+}
+
+// copy adds a link to the zone. A walk needs only its two ends, since it evaluates each place that it visits.
+func (z *zoneSearch) copy(link eval.Link) {
+	z.copied = append(z.copied, eval.Link{Child: link.Child, Parent: link.Parent})
+	if !link.Limits.IsZero() {
+		z.limited = append(z.limited, link)
+	}
+	for _, s := range z.sides() {
+		if !z.hasExpiringLinks && s.project.HasExpiringLinks() && z.budget.Spend(project.LookSteps) {
+			z.hasExpiringLinks = s.project.LinkEnd(link) != 0
+		}
+	}
 }
 
 // isRelevant reports whether a grant or a stop on a pattern can matter to the places of the effect.

@@ -148,6 +148,18 @@ func (p *Project) LinkEnd(link Link) int64 {
 	return p.expiries.Of(LinkExpiry(link))
 }
 
+// HasExpiringLinks reports whether any link expires.
+func (p View) HasExpiringLinks() (found bool) {
+	if !p.HasEnds() {
+		return false
+	}
+	p.expiries.times.Ascend(string(LinkTag), func(name string, _ *int64) bool {
+		found = name[0] == LinkTag
+		return false
+	})
+	return found
+}
+
 // linksWithRoles yields the stored links on and below a resource whose role passes a test.
 func (p *Project) linksWithRoles(uri string, test func(role number) bool) iter.Seq[Link] {
 	return base.Where(Metered(p, 1, p.links.LimitedFrom(uri, Link{})), func(link Link) bool {
