@@ -52,7 +52,9 @@ type Source struct {
 	// Links is the chain through which the resource inherits the grant. MoreLinks means that it is truncated.
 	Links     []Link
 	MoreLinks bool
-	Until     time.Time // when the grant or a membership on the way expires, or zero
+	Until     time.Time // when the grant, or a membership or link on the way, expires, or zero
+	// LimitedChain is the chain of up to 100 links, if one of them has limits or expires. Links is then truncated before that one.
+	LimitedChain []StoredLink
 }
 
 // Granted is a permission or role in a grant.
@@ -73,9 +75,11 @@ func namesOf(records []*historyv1.NamedRecord) []string {
 func linkOf(m *permissionsv1.Link) Link { return Link{m.ResourceUri, m.ParentUri} }
 
 func sourceOf(m *accessv1.Source) Source {
+	links, limited := chainOf(m.Links)
 	return Source{
 		Resource: m.ResourceUri, Permissions: mapSlice(m.Permissions, grantedOf), Roles: mapSlice(m.Roles, grantedOf), Everyone: m.Everyone,
-		Groups: m.Groups, IncludedRoles: namesOf(m.IncludedRoles), Links: mapSlice(m.Links, linkOf), MoreLinks: m.GetMoreLinks(), Until: timeOf(m.Until),
+		Groups: m.Groups, IncludedRoles: namesOf(m.IncludedRoles), Until: timeOf(m.Until),
+		Links: links, MoreLinks: m.GetMoreLinks() || limited != nil, LimitedChain: limited,
 	}
 }
 

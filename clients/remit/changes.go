@@ -146,15 +146,15 @@ type CloseResource struct{ Resource string }
 type OpenResource struct{ Resource string }
 
 // LinkResource makes a resource, and everything below it, also inherit from a parent. A resource can have 1,000
-// parents, and links cannot form a cycle.
+// parents, and links cannot form a cycle. For limits or an expiry, use [PutLink].
 type LinkResource struct {
 	Resource, Parent string
 	// PreviousParent, if set, is unlinked in the same write, which makes this a move. If it is not a parent,
-	// the change fails with LINK_NOT_FOUND.
+	// the change fails with LINK_NOT_FOUND, and if a link to it has limits or expires, with LINK_LIMITED.
 	PreviousParent string
 }
 
-// UnlinkResource removes the link from a resource to a parent, if it exists.
+// UnlinkResource removes all links from a resource to a parent, whatever their limits are. See also [DeleteLink].
 type UnlinkResource struct{ Resource, Parent string }
 
 // SetDisplayName sets the name by which people find a resource. An empty name removes it.

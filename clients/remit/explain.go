@@ -44,14 +44,15 @@ type CauseFacts struct {
 	IsActor   bool   // it is the actor that lacks it
 	// Permission is lacking on Resource. It is the requested one, or one that RequiredBy requires.
 	Permission, Resource, RequiredBy string
-	On                               string // the resource of the stop or grant, or the one that is closed or was unlinked
+	On                               string // the resource of the stop or grant, the closed one, or the child of the link
 	Holder                           string // of the grant or membership: the principal, or one of its groups
 	Group, Role                      string
-	Parent                           string // the former one, with UNLINKED
+	Parent                           string // of the link that blocks, was removed or has expired
 	Condition                        *UnmetCondition
 	Stop                             *ResourceStop
 	Mapping                          string // that has placed the stop, or closed the resource
 	Event                            *Event // that created the obstacle
+	Pass                             string // with PASS_MISSING, the permission that is lacking on On
 }
 
 // A Denial has the reason for a denied check, and up to 10 near matches of each kind.
@@ -72,6 +73,15 @@ type Denial struct {
 	SimilarPermissions, SimilarPrincipals []string
 	// ChainEnds says where the chains of links from the resource end, none of which leads to a grant.
 	ChainEnds []ChainEnd
+	// BlockingLink is set with LINK_LIMITED, if the API key can read the grants of its resource.
+	BlockingLink *BlockingLink
+}
+
+// A BlockingLink is the nearest link whose limit keeps a grant from being inherited.
+type BlockingLink struct {
+	Link        StoredLink
+	PassMissing bool    // the principal lacks the link's pass; otherwise the link's role lacks the permission
+	Source      *Source // a grant that would apply if no link had limits; nil if the API key cannot read it
 }
 
 // A ChainEnd is a resource from which another inherits, and which has no further parents.
@@ -80,6 +90,8 @@ type ChainEnd struct {
 	Type     string // empty if it has none
 	Links    []Link // that lead to it, up to 100
 	Closed   bool   // if so, its own links have no effect
+	// LimitedChain is as in [Source].
+	LimitedChain []StoredLink
 }
 
 // An UnmetCondition prevents a role that is granted on a resource from applying.
@@ -133,7 +145,7 @@ func causeFactsOf(m *accessv1.CauseFacts) CauseFacts {
 	}
 	facts := CauseFacts{
 		Principal: m.PrincipalId, IsActor: m.Actor, Permission: m.Permission, Resource: m.ResourceUri, RequiredBy: m.RequiredBy,
-		On: m.On, Holder: m.Holder, Group: m.Group, Role: m.Role, Parent: m.ParentUri, Mapping: m.Mapping,
+		On: m.On, Holder: m.Holder, Group: m.Group, Role: m.Role, Parent: m.ParentUri, Mapping: m.Mapping, Pass: m.Pass,
 	}
 	if m.Condition != nil {
 		facts.Condition = new(unmetConditionOf(m.Condition))
@@ -157,7 +169,11 @@ func denialOf(m *accessv1.Denial, closed string) *Denial {
 		d.UnmetConditions = append(d.UnmetConditions, unmetConditionOf(u))
 	}
 	for _, end := range m.ChainEnds {
-		d.ChainEnds = append(d.ChainEnds, ChainEnd{end.ResourceUri, end.Type, mapSlice(end.Links, linkOf), end.Closed})
+		links, limited := chainOf(end.Links)
+		d.ChainEnds = append(d.ChainEnds, ChainEnd{end.ResourceUri, end.Type, links, end.Closed, limited})
+	}
+	if m.BlockingLink != nil {
+		d.BlockingLink = blockingLinkOf(m.BlockingLink)
 	}
 	if m.ClosedOff != nil {
 		d.Blocked, d.BlockedBy = new(sourceOf(m.ClosedOff)), closed
@@ -174,4 +190,12 @@ func denialOf(m *accessv1.Denial, closed string) *Denial {
 		d.Revoked = new(eventOf(m.Revoked))
 	}
 	return d
+}
+
+func blockingLinkOf(m *accessv1.BlockingLink) *BlockingLink {
+	blocking := &BlockingLink{Link: storedLinkOf(m.Link), PassMissing: m.PassMissing}
+	if m.Source != nil {
+		blocking.Source = new(sourceOf(m.Source))
+	}
+	return blocking
 }

@@ -15,6 +15,8 @@ type StoredGrant struct {
 	Resource           string
 	Permissions, Roles []Granted
 	Links              []Link // with [Inherited], the chain through which it is inherited
+	// LimitedChain is as in [Source].
+	LimitedChain []StoredLink
 }
 
 // Inherited makes [Client.ResourceGrants] include the grants that apply through ancestors, wildcards and links.
@@ -38,7 +40,8 @@ func (c *Client) ResourceGrants(ctx context.Context, resource string, options ..
 		for _, holder := range p.Holders {
 			for _, s := range mapSlice(holder.Sources, sourceOf) {
 				if o.inherited || s.Resource == canonical {
-					list.Items = append(list.Items, StoredGrant{holder.PrincipalId, holder.Everyone, s.Resource, s.Permissions, s.Roles, s.Links})
+					grant := StoredGrant{holder.PrincipalId, holder.Everyone, s.Resource, s.Permissions, s.Roles, s.Links, s.LimitedChain}
+					list.Items = append(list.Items, grant)
 				}
 			}
 		}

@@ -45,7 +45,7 @@ func (c *Client) Link(ctx context.Context, link LinkResource, options ...WriteOp
 	return c.Apply(ctx, []Change{link}, options...)
 }
 
-// Unlink removes one link and returns the revision token.
+// Unlink removes all links from a resource to a parent, and returns the revision token.
 func (c *Client) Unlink(ctx context.Context, link UnlinkResource, options ...WriteOption) (token string, err error) {
 	return c.Apply(ctx, []Change{link}, options...)
 }
@@ -59,8 +59,10 @@ func (c *Client) SetDisplayName(ctx context.Context, resource, name string, opti
 type ResourceDescription struct {
 	Resource    string
 	DisplayName string
-	Parents     []string // its own stored parents, sorted
+	Parents     []string // to which it has a permanent link without limits, sorted
 	Closed      bool     // if so, its links have no effect
+	// LimitedLinks are its links that have limits or expire, sorted by parent.
+	LimitedLinks []StoredLink
 }
 
 // DescribeResources describes any number of resources, in order. It omits those whose grants the API key
@@ -74,13 +76,14 @@ func (c *Client) DescribeResources(ctx context.Context, resources []string, opti
 			return nil, err
 		}
 		for _, m := range answer.Resources {
-			all = append(all, ResourceDescription{m.ResourceUri, m.DisplayName, m.ParentUris, m.Closed})
+			all = append(all, ResourceDescription{m.ResourceUri, m.DisplayName, m.ParentUris, m.Closed, mapSlice(m.LimitedLinks, storedLinkOf)})
 		}
 	}
 	return all, nil
 }
 
-// LinkedChildren returns the resources that have a stored link to exactly this parent, sorted.
+// LinkedChildren returns the resources that have a permanent link without limits to exactly this parent, sorted.
+// [Client.LinksTo] also returns the other links.
 func (c *Client) LinkedChildren(ctx context.Context, parent string, options ...QuestionOption) ([]string, error) {
 	request := &accessv1.ListLinksRequest{ProjectName: c.project, ResourceUri: parent, Children: true}
 	pages, err := readPages[accessv1.ListLinksResponse](ctx, c.reading(questionOptionsOf(options)),

@@ -42,6 +42,7 @@ type EventChange struct {
 	Permissions, Roles []string          // those granted, revoked or added to a role, or to which a stop is limited
 	Until              time.Time         // zero for no expiry
 	Details            *historyv1.Change // everything that the API reports, such as the record before an update
+	HoldersOf, UpTo    string            // the limits of a LIMITED_LINK
 }
 
 func eventOf(m *historyv1.Event) Event {
@@ -57,6 +58,7 @@ func eventChangeOf(c *historyv1.Change) EventChange {
 		Action: c.Action, Type: c.Type, Name: c.Record.GetName(), Principal: c.PrincipalId, Everyone: c.Everyone,
 		Resource: c.ResourceUri, Parent: c.Record.GetParentUri(), Permissions: namesOf(c.Permissions), Roles: namesOf(c.Roles),
 		Until: timeOf(c.Record.GetUntil()), Details: c,
+		HoldersOf: c.Record.GetHoldersOf().GetName(), UpTo: c.Record.GetUpTo().GetName(),
 	}
 }
 

@@ -557,6 +557,135 @@
     - {op: check, principal: anna, permission: read, resource: /a, parents: [/folder/*], fails: INVALID_RESOURCE_URI}
     - {op: where, principal: anna, permission: read, below: /a, parents: [/folder/1], fails: INVALID_LINK}
 
+- &passes
+  name: limited links for the holders of a pass all apply
+  given:
+    - {kind: create_group, name: "group:hr"}
+    - {kind: add_members, name: "group:hr", members: [anna, ben]}
+    - {kind: grant, everyone: true, resource: /space, permissions: [read]}
+    - {kind: put_link, resource: /page/1, parent: /space, holders_of: pass}
+    - {kind: link_resource, resource: /page/2, parent: /page/1}
+    - {kind: put_link, resource: /page/3, parent: /page/2, holders_of: pass}
+    - {kind: grant, principal: "group:hr", resource: /page/1, permissions: [pass]}
+    - {kind: grant, principal: anna, resource: /page/3, permissions: [pass]}
+    - {kind: grant, principal: carl, resource: /page/3, permissions: [pass]}
+  steps:
+    - &pages {op: filter, principal: anna, permission: read, resources: [/page/1, /page/2, /page/3], want: [/page/1, /page/2, /page/3]}
+    - {<<: *pages, principal: ben, want: [/page/1, /page/2]}
+    - {<<: *pages, principal: ben, op: where, want: [/page/1, /page/2]}
+    - {<<: *pages, principal: carl, want: []}
+    - {<<: *pages, actor: ben, want: [/page/1, /page/2]}
+    - {op: check, principal: ben, permission: read, resource: /comment, parents: [/page/2], want: true}
+    - {op: check, principal: ben, permission: read, resource: /comment, parents: [/page/3], want: false}
+    - {op: list_filter, principal: ben, permission: read, resource: "/comment/{id}", parents: ["/page/{page:int}"], want: ["1", "2"]}
+    - &why {op: explain_links, principal: anna, permission: read, resource: /page/2, want: ["/page/2|/page/1|||", "/page/1|/space|pass||"]}
+    - {<<: *why, principal: carl, resource: /page/3, want: ["PASS_MISSING|/page/1|/space|pass", "/page/1|/space|pass||", "true"]}
+    - {op: revoke, changes: [{kind: revoke, principal: "group:hr", resource: /page/1, permissions: [pass]}], want: a token}
+    - {<<: *pages, want: []}
+    - op: put_link
+      changes: &lift [{kind: put_link, resource: /page/1, parent: /space, replaces: {parent: /space, holders_of: pass}}]
+      want: a token
+    - {op: put_link, changes: *lift, fails: LINK_NOT_FOUND}
+    - {<<: *pages, principal: carl}
+
+- {<<: *passes, name: caching makes no difference to limited links}
+
+- name: limited links pass on at most a role
+  given: &shares
+    - {kind: create_role, name: viewer, permissions: [read]}
+    - {kind: create_role, name: editor, permissions: [write], roles: [viewer]}
+    - {kind: grant, principal: anna, resource: /ws/1/team, permissions: [read, write, share]}
+    - {kind: put_link, resource: /ws/1/space, parent: /ws/1/team, up_to: viewer}
+  steps:
+    - &shared
+      op: check_many
+      questions:
+        - {principal: anna, permission: read, resource: /ws/1/space/page}
+        - {principal: anna, permission: write, resource: /ws/1/space/page}
+        - {principal: anna, permission: share, resource: /ws/1/space/page}
+      want: [true, false, false]
+    - op: explain_links
+      principal: anna
+      permission: write
+      resource: /ws/1/space
+      want: ["ROLE_LIMIT|/ws/1/space|/ws/1/team|", "/ws/1/space|/ws/1/team||viewer|", "false"]
+    - op: put_link
+      on_behalf_of: ann
+      changes: [{kind: put_link, resource: /ws/1/space, parent: /ws/1/team, up_to: editor, holders_of: pass}]
+      fails: PERMISSION_NOT_FOUND
+    - op: put_link
+      on_behalf_of: ann
+      changes: [{kind: put_link, resource: /ws/1/space, parent: /ws/1/team, up_to: editor}]
+      want: a token
+    - {<<: *shared, want: [true, true, false]}
+    - {op: tenant_history, scope: /ws/1, on_behalf_of: ann, want: ["/ws/1|ann|LINKED|LIMITED_LINK|||/ws/1/space|/ws/1/team||editor"]}
+    - {op: put_link, changes: [{kind: put_link, resource: /ws/1/space, parent: /ws/1/team}], want: a token}
+    - {<<: *shared, want: [true, true, true]}
+    - {op: delete_link, changes: [{kind: delete_link, resource: /ws/1/space, parent: /ws/1/team}], want: a token}
+    - {<<: *shared, want: [true, true, false]}
+    - &deleteEditor
+      op: delete_link
+      changes: [{kind: delete_link, resource: /ws/1/space, parent: /ws/1/team, up_to: editor}]
+      want: a token
+    - *deleteEditor
+    - *shared
+    - op: apply
+      changes:
+        - {kind: put_link, resource: /ws/1/space, parent: /ws/1/team, up_to: editor, replaces: {parent: /ws/1/team, up_to: viewer}}
+        - {kind: put_link, resource: /ws/1/space, parent: /ws/1/team, holders_of: share}
+      want: a token
+    - {op: links_from, resource: /ws/1/space, want: ["/ws/1/space|/ws/1/team||editor|", "/ws/1/space|/ws/1/team|share||"]}
+    - {op: unlink, changes: [{kind: unlink_resource, resource: /ws/1/space, parent: /ws/1/team}], want: a token}
+    - {<<: *shared, want: [false, false, false]}
+    - {op: links_to, resource: /ws/1/team, want: []}
+
+- name: limited links and those that expire are never listed as plain ones
+  given:
+    - {kind: create_role, name: viewer, permissions: [read]}
+    - {kind: put_link, resource: /a, parent: /p, until: "2099-01-01T00:00:00Z"}
+    - {kind: put_link, resource: /a, parent: /q}
+    - {kind: put_link, resource: /b, parent: /p, holders_of: pass, up_to: viewer, until: "2099-01-01T00:00:00Z"}
+    - {kind: link_resource, resource: /c, parent: /p}
+  steps:
+    - {op: linked_children, resource: /p, want: [/c]}
+    - {op: describe_resources, resources: [/a], want: [[/a, "", [/q], false, "/a|/p|||2099-01-01"]]}
+    - {op: links_from, resource: /a, want: ["/a|/p|||2099-01-01", "/a|/q|||"]}
+    - {op: links_to, resource: /p, want: ["/a|/p|||2099-01-01", "/b|/p|pass|viewer|2099-01-01", "/c|/p|||"]}
+    - {op: link, changes: [{kind: link_resource, resource: /a, parent: /r, previous: /p}], fails: LINK_LIMITED}
+    - op: apply
+      changes:
+        - {kind: put_link, resource: /a, parent: /r, replaces: {parent: /p}}
+        - {kind: put_link, resource: /b, parent: /p, holders_of: pass, up_to: viewer, until: "2098-01-01T00:00:00Z"}
+      want: a token
+    - {op: links_to, resource: /r, want: ["/a|/r|||2099-01-01"]}
+    - {op: links_from, resource: /b, want: ["/b|/p|pass|viewer|2099-01-01"]}
+    - op: delete_link
+      changes: [{kind: delete_link, resource: /b, parent: /p, holders_of: pass, up_to: viewer, at: "2097-01-01T00:00:00Z"}]
+      want: a token
+    - {op: delete_link, changes: [{kind: delete_link, resource: /c, parent: /p, at: "2096-01-01T00:00:00Z"}], want: a token}
+    - {op: links_to, resource: /p, want: ["/b|/p|pass|viewer|2097-01-01", "/c|/p|||2096-01-01"]}
+    - {op: linked_children, resource: /p, want: []}
+    - {op: delete_link, changes: [{kind: delete_link, resource: /c, parent: /p}], want: a token}
+    - {op: links_from, resource: /c, want: []}
+
+- name: invalid limited links
+  given: *shares
+  steps:
+    - {op: put_link, changes: [{kind: put_link, resource: /a, parent: /b, up_to: ""}], fails: INVALID_LINK}
+    - {op: put_link, changes: [{kind: put_link, resource: /a, parent: /b, holders_of: " ", up_to: viewer}], fails: INVALID_LINK}
+    - {op: put_link, changes: [{kind: put_link, resource: /a, parent: /b, replaces: {parent: /c, up_to: ""}}], fails: INVALID_LINK}
+    - {op: delete_link, changes: [{kind: delete_link, resource: /a, parent: /b, holders_of: ""}], fails: INVALID_LINK}
+    - {op: put_link, changes: [{kind: put_link, resource: /a, parent: /b, up_to: unknown}], fails: ROLE_NOT_FOUND}
+    - {op: put_link, changes: [{kind: put_link, resource: /ws/1/team, parent: /ws/1/space, up_to: viewer}], fails: LINK_CYCLE}
+    - op: apply
+      changes:
+        - {kind: put_link, resource: /a, parent: /b, up_to: viewer}
+        - {kind: put_link, resource: /ws/1/space, parent: /b, replaces: {parent: /ws/1/team}}
+      fails: LINK_NOT_FOUND
+      metadata: {change: "2"}
+    - {op: links_to, resource: /b, want: []}
+    - {op: links_from, resource: b, fails: INVALID_RESOURCE_URI}
+
 - name: display names are cleaned
   steps:
     - {op: set_display_name, changes: [{kind: set_display_name, resource: /a, name: "a\r\nb\u202e\x01c\u00add"}], want: a token}

@@ -37,8 +37,9 @@ def change(fields: Json) -> rc.Change:
     name, resource, members = fields.get("name", ""), fields.get("resource", ""), fields.get("members", ())
     rights = pick(fields, "permissions", "roles")
     scope, described = fields.get("scope", ""), pick(fields, "description")
-    until = datetime.fromisoformat(fields["until"].replace("Z", "+00:00")) if "until" in fields else None
-    parent = fields.get("parent", "")
+    until, parent = time_in(fields, "until"), fields.get("parent", "")
+    limits = pick(fields, "holders_of", "up_to")
+    replaces = rc.PreviousLink(**fields["replaces"]) if "replaces" in fields else None
     kinds: dict[str, Callable[[], rc.Change]] = {
         "create_permission": lambda: rc.CreatePermission(name),
         "create_role": lambda: rc.CreateRole(name, **rights),
@@ -55,6 +56,8 @@ def change(fields: Json) -> rc.Change:
         "open_resource": lambda: rc.OpenResource(resource),
         "link_resource": lambda: rc.LinkResource(resource, parent, previous_parent=fields.get("previous")),
         "unlink_resource": lambda: rc.UnlinkResource(resource, parent),
+        "put_link": lambda: rc.LinkResource(resource, parent, until=until, previous=replaces, **limits),
+        "delete_link": lambda: rc.DeleteLink(resource, parent, at=time_in(fields, "at"), **limits),
         "set_display_name": lambda: rc.SetDisplayName(resource, name),
         "set_principal_name": lambda: rc.SetPrincipalName(fields.get("principal", ""), name),
         "stop_principal": lambda: rc.StopPrincipal(fields.get("principal", "")),
@@ -73,9 +76,29 @@ def change(fields: Json) -> rc.Change:
     return kinds[fields["kind"]]()
 
 
+def time_in(fields: Json, name: str) -> datetime | None:
+    return datetime.fromisoformat(fields[name].replace("Z", "+00:00")) if name in fields else None
+
+
+def link_line(link: rc.Link) -> str:
+    date = link.until.date().isoformat() if link.until else ""
+    return "|".join((link.resource, link.parent, link.holders_of or "", link.up_to or "", date))
+
+
+def explanation_lines(why: rc.Explanation) -> list[str]:
+    if why.cause is None or why.denial is None:
+        return [link_line(link) for link in why.sources[0].links]
+    facts = why.cause.facts
+    lines = ["|".join((why.cause.code, facts.on or "", facts.parent or "", facts.pass_ or ""))]
+    if blocking := why.denial.blocking_link:
+        lines += [link_line(blocking.link), json.dumps(blocking.pass_missing)]
+    return lines
+
+
 def tenant_lines(events: Iterable[rc.TenantEvent]) -> list[str]:
     return [
         "|".join((e.tenant, e.on_behalf_of, c.action, c.type, str(c.principal), c.name, c.resource, c.parent))
+        + (f"|{c.holders_of}|{c.up_to}" if c.type == "LIMITED_LINK" else "")
         for e in events
         for c in e.changes
     ]
@@ -175,15 +198,25 @@ class Puppet:
                 records = self.wait(getattr(client, op)(command.get("scope", ""), **fresh))
                 return [{name: value for name, value in vars(record).items() if value} for record in records]
             case "describe_resources":
-                return [list(vars(one).values()) for one in self.wait(client.describe_resources(resources, **fresh))]
+                return [
+                    [one.resource, one.display_name, one.parents, one.closed, *map(link_line, one.limited_links)]
+                    for one in self.wait(client.describe_resources(resources, **fresh))
+                ]
             case "describe_principals":
                 named = self.wait(client.describe_principals(command.get("names", ()), **fresh))
                 return [[one.principal, one.display_name] for one in named]
             case "linked_children":
                 return client.linked_children(asked.resource, **fresh)
+            case "links_from" | "links_to" as op:
+                return [link_line(link) for link in self.wait(getattr(client, op)(asked.resource, **fresh))]
+            case "explain_links":
+                why = self.wait(client.explain(asked.subject, asked.permission, asked.resource, **options))
+                return explanation_lines(why)
+            case "put_link":
+                return client.link(**vars(changes[0]), **origin)
             case "grant" | "revoke" | "link" | "unlink" | "set_display_name" | "set_principal_name" as op:
                 return getattr(client, op)(**vars(changes[0]), **origin)
-            case "start_on_resource" | "update_permission_rules" as op:
+            case "start_on_resource" | "update_permission_rules" | "delete_link" as op:
                 return getattr(client, op)(**vars(changes[0]), **origin)
             case "stop_on_resource":
                 result = self.wait(client.stop_on_resource(**vars(changes[0]), **origin))

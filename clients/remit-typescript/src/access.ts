@@ -13,7 +13,7 @@ import {
   timeOf,
 } from './answer.js';
 import { type HistoryEvent, parseEvent, parsePrincipal } from './events.js';
-import type { Link } from './links.js';
+import { type Link, parseLink, parseLinks, type StoredLink } from './links.js';
 import type { Listing } from './pages.js';
 import { parseRequirement, type Requirement } from './requirements.js';
 import { parseStop, type ResourceStop } from './stops.js';
@@ -38,7 +38,7 @@ export interface StoredGrant {
 
 export interface ResourceGrant extends StoredGrant {
   /** The chain of links through which the grant is inherited. */
-  links: Link[];
+  links: StoredLink[];
   /** Whether the principal is stopped or deactivated, so that the grant has no effect. */
   stopped: boolean;
 }
@@ -53,12 +53,12 @@ export interface Source extends StoredGrant {
   /** The holder is a member of the first group, each is a member of the next, and the last has the grant. */
   groups: string[];
   /** The chain of links through which the grant is inherited. Empty if it applies by its path. */
-  links: Link[];
+  links: StoredLink[];
   /** Whether `links` is truncated. */
   moreLinks: boolean;
   /** The chain of included roles through which the first role has the permission. */
   includedRoles: string[];
-  /** When this access expires, because the grant or a membership does. */
+  /** When this access expires, because the grant, a membership or a link does. */
   until: Date | undefined;
   /** In an explanation, the event that granted it, if the history has it. */
   granted: HistoryEvent | undefined;
@@ -161,13 +161,13 @@ export interface CauseFacts {
   permission: string | undefined;
   resource: string | undefined;
   requiredBy: string | undefined;
-  /** The resource of the stop or grant, or the one that is closed or was unlinked. */
+  /** The resource of the stop or grant, the closed one, or the child of the link. */
   on: string | undefined;
   /** Whose grant or membership it is: the principal, or one of its groups. */
   holder: string | undefined;
   group: string | undefined;
   role: string | undefined;
-  /** With `UNLINKED`, the former parent. */
+  /** The parent of the link that blocks, was removed or has expired. */
   parent: string | undefined;
   condition: UnmetCondition | undefined;
   stop: ResourceStop | undefined;
@@ -175,6 +175,8 @@ export interface CauseFacts {
   mapping: string | undefined;
   /** The event that created the obstacle. */
   event: HistoryEvent | undefined;
+  /** With `PASS_MISSING`, the permission that is lacking on `on`. */
+  pass?: string;
 }
 
 /** Whether one requirement of an explained permission is met. Its own requirements are listed separately. */
@@ -194,7 +196,7 @@ export interface RequirementResult extends Requirement {
 export interface Denial {
   /**
    * `NO_SUCH_PERMISSION`, `HOLDS_NOTHING`, `HELD_ELSEWHERE`, `NOT_HELD`, `STOPPED`, `CONDITION_NOT_MET`,
-   * `REQUIREMENT_NOT_MET` or `STOPPED_ON_RESOURCE`.
+   * `REQUIREMENT_NOT_MET`, `STOPPED_ON_RESOURCE` or `LINK_LIMITED`.
    */
   reason: string;
   similarPermissions: string[];
@@ -216,6 +218,17 @@ export interface Denial {
   restricted: Source | undefined;
   /** Where the chains of links from the resource end, none of which leads to a grant. */
   chainEnds: ChainEnd[];
+  /** Set with `LINK_LIMITED`, if the API key can read the grants of its resource. */
+  blockingLink?: BlockingLink;
+}
+
+/** The nearest link whose limit keeps a grant from being inherited. */
+export interface BlockingLink {
+  link: StoredLink;
+  /** Whether the principal lacks the link's pass. Otherwise the link's role lacks the permission. */
+  passMissing: boolean;
+  /** A grant that would apply if no link had limits, if the API key can read it. */
+  source: Source | undefined;
 }
 
 /** A resource from which another inherits, and which has no further parents. */
@@ -223,7 +236,7 @@ export interface ChainEnd {
   resource: string;
   type: string | undefined;
   /** The links that lead to it, up to 100. */
-  links: Link[];
+  links: StoredLink[];
   closed: boolean;
 }
 
@@ -251,13 +264,6 @@ export function parseGrant(record: Answer, principal: Principal): StoredGrant {
     permissions: field(record, 'permissions', isObjects).map(parseGranted),
     roles: field(record, 'roles', isObjects).map(parseGranted),
   };
-}
-
-function parseLinks(source: Answer, name = 'links'): Link[] {
-  return (optional(source, name, isObjects) ?? []).map((link) => ({
-    resource: field(link, 'resource_uri', isString),
-    parent: field(link, 'parent_uri', isString),
-  }));
 }
 
 function parseSource(source: Answer, holder: Principal): Source {
@@ -344,6 +350,7 @@ function parseCause(cause: Answer): DenialCause {
 
 function parseCauseFacts(facts: Answer): CauseFacts {
   const text = (name: string) => optional(facts, name, isString) || undefined;
+  const pass = text('pass');
   return {
     principal: facts.everyone === true ? everyone : text('principal_id'),
     isActor: facts.actor === true,
@@ -359,6 +366,7 @@ function parseCauseFacts(facts: Answer): CauseFacts {
     stop: nested(facts, 'stop', parseStop),
     mapping: text('mapping'),
     event: nested(facts, 'event', parseEvent),
+    ...(pass !== undefined && { pass }),
   };
 }
 
@@ -389,6 +397,7 @@ function parseRequirementResult(result: Answer, principal: Principal): Requireme
 }
 
 function parseDenial(denial: Answer, principal: Principal): Denial {
+  const blockingLink = nested(denial, 'blocking_link', (blocking) => parseBlockingLink(blocking, principal));
   return {
     reason: field(denial, 'reason', isString),
     similarPermissions: field(denial, 'similar_permissions', isStrings),
@@ -410,5 +419,14 @@ function parseDenial(denial: Answer, principal: Principal): Denial {
       links: parseLinks(end),
       closed: field(end, 'closed', isBoolean),
     })),
+    ...(blockingLink && { blockingLink }),
+  };
+}
+
+function parseBlockingLink(blocking: Answer, principal: Principal): BlockingLink {
+  return {
+    link: parseLink(field(blocking, 'link', isObject)),
+    passMissing: field(blocking, 'pass_missing', isBoolean),
+    source: nested(blocking, 'source', (source) => parseSource(source, principal)),
   };
 }

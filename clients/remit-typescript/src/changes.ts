@@ -1,5 +1,6 @@
 import { invalid, numbered } from './errors.js';
-import type { Link, LinkFields, NewLink } from './links.js';
+import { deleteLinkFields, type LinkChangeFields, linkFields, unlinkFields } from './link-changes.js';
+import type { Link, LinkDeletion, NewLink } from './links.js';
 import { type RulesFields, rulesFields, type RulesUpdate } from './requirements.js';
 import { type ResourceStart, type ResourceStop, type StopFields, stopFields } from './stops.js';
 import { everyone, name, type Principal, uri } from './subject.js';
@@ -69,6 +70,7 @@ export type Change =
   | { kind: 'close_resource' | 'open_resource'; resource: string }
   | ({ kind: 'link_resource' } & NewLink)
   | ({ kind: 'unlink_resource' } & Link)
+  | ({ kind: 'delete_link' } & LinkDeletion)
   | { kind: 'set_display_name'; resource: string; name: string }
   | { kind: 'set_principal_name'; principal: string; name: string }
   | { kind: 'stop_principal' | 'start_principal'; principal: string }
@@ -109,7 +111,7 @@ interface ScopedFields {
 }
 
 /** A change as the API has it: one of these fields, and maybe an end. */
-export interface ChangeFields {
+export interface ChangeFields extends LinkChangeFields {
   create_permission?: NamedFields;
   update_permission?: NamedFields & { new_name: string | undefined };
   update_permission_rules?: RulesFields;
@@ -128,8 +130,6 @@ export interface ChangeFields {
   remove_members?: { name: string; members: Names };
   close_resource?: { resource_uri: string };
   open_resource?: { resource_uri: string };
-  link_resource?: Required<LinkFields> & { previous_parent_uri?: string | undefined };
-  unlink_resource?: Required<LinkFields>;
   set_display_name?: { resource_uri: string; display_name: string };
   set_principal_name?: { principal_id: string; display_name: string };
   stop_principal?: { principal_id: string };
@@ -162,8 +162,10 @@ function mapChanges<C, R>(changes: readonly C[], convert: (change: C) => R): R[]
 /** Rejects options that belong to a change. */
 export function rejectMisplaced(options: object): void {
   // Plain JavaScript has no compiler to say so, and the grant would last for ever.
-  if ('until' in options) throw invalid('INVALID_END', 'until is not an option: set it on the grant');
-  if ('previousParent' in options) throw invalid('INVALID_LINK', 'previousParent is not an option: set it on the link');
+  if ('until' in options) throw invalid('INVALID_END', 'until is not an option: set it on the grant or link');
+  for (const key of ['previousParent', 'previous', 'holdersOf', 'upTo']) {
+    if (key in options) throw invalid('INVALID_LINK', `${key} is not an option: set it on the link`);
+  }
 }
 
 function request(change: Change): ChangeFields {
@@ -224,9 +226,11 @@ function request(change: Change): ChangeFields {
     case 'open_resource':
       return { [change.kind]: { resource_uri: change.resource ?? '' } };
     case 'link_resource':
-      return { link_resource: { ...linkFields(change), previous_parent_uri: change.previousParent ?? undefined } };
+      return linkFields(change);
     case 'unlink_resource':
-      return { unlink_resource: linkFields(change) };
+      return unlinkFields(change);
+    case 'delete_link':
+      return deleteLinkFields(change);
     case 'set_display_name':
       return { set_display_name: { resource_uri: change.resource ?? '', ...displayNameField(change) } };
     case 'set_principal_name':
@@ -275,10 +279,6 @@ function displayNameField(change: { name: string }): { display_name: string } {
   return { display_name: name(change.name, 'name').replace(/\p{Surrogate}/gu, '') };
 }
 
-function linkFields(link: Link): Required<LinkFields> {
-  return { resource_uri: link.resource ?? '', parent_uri: link.parent ?? '' };
-}
-
 function namedFields(change: NamedFields): NamedFields {
   return { name: name(change.name, 'name'), description: change.description };
 }
@@ -292,9 +292,16 @@ function scopedFields(change: Scoped): ScopedFields {
 }
 
 function end(change: Change): ChangeFields {
-  if (!('until' in change) || change.until === undefined) return {};
-  if (!(change.until instanceof Date) || Number.isNaN(change.until.getTime())) {
-    throw invalid('INVALID_END', `invalid until ${quote(change.until)}: pass a valid Date, or omit it`);
+  // A link from a result has its expiry in until, which must not postpone its removal.
+  if (change.kind === 'unlink_resource') return {};
+  if (change.kind === 'delete_link') return untilField(change.at, 'at');
+  return 'until' in change ? untilField(change.until, 'until') : {};
+}
+
+function untilField(time: unknown, field: string): ChangeFields {
+  if (time === undefined) return {};
+  if (!(time instanceof Date) || Number.isNaN(time.getTime())) {
+    throw invalid('INVALID_END', `invalid ${field} ${quote(time)}: pass a valid Date, or omit it`);
   }
-  return { until: change.until.toISOString() };
+  return { until: time.toISOString() };
 }

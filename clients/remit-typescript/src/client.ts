@@ -6,10 +6,13 @@ import { listFilter } from './filter-request.js';
 import {
   descriptionOf,
   type Link,
+  type LinkDeletion,
   type NewLink,
   type Parents,
   parentsField,
   type ResourceDescription,
+  sortedLinks,
+  type StoredLink,
 } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
 import { type ListPageOptions, Pager } from './list-page.js';
@@ -25,7 +28,7 @@ import type {
   WriteOptions,
 } from './options.js';
 import { people, type PeopleOptions, type PeoplePage } from './people.js';
-import { getPages, postPages, recordsOf, stringsOf } from './pages.js';
+import { getPages, type Listing, type Pages, postPages, recordsOf, stringsOf } from './pages.js';
 import { Queries } from './queries.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
 import { rawRequest, type RequestOptions } from './raw.js';
@@ -265,18 +268,29 @@ export class Remit extends Queries {
     return described;
   }
 
-  /** Lists the resources that have a stored link to exactly this parent, sorted. */
+  /** Lists the resources that have a permanent link without limits to exactly this parent. See also `linksTo`. */
   async linkedChildren(parent: string, options: ReadOptions = {}): Promise<string[]> {
-    // A URL would turn a lone surrogate into another character.
-    if (/\p{Surrogate}/u.test(uri(parent)))
-      throw invalid('INVALID_RESOURCE_URI', `${quote(parent)} is not valid Unicode`);
-    const pages = await getPages(
-      this.#session,
-      'access-service/v1/links',
-      { resource_uri: parent, children: 'true' },
-      options,
-    );
+    const pages = await this.#linkPages(parent, { children: 'true' }, options);
     return recordsOf(pages, 'links').map((link) => field(link, 'resource_uri', isString));
+  }
+
+  /** Lists all stored links from exactly this resource, sorted by parent and limits. */
+  async linksFrom(resource: string, options: ReadOptions = {}): Promise<Listing<StoredLink>> {
+    const pages = await this.#linkPages(resource, {}, options);
+    return { items: sortedLinks(pages), token: field(pages[0], 'token', isString) };
+  }
+
+  /** Lists all stored links to exactly this parent, sorted by resource and limits. */
+  async linksTo(parent: string, options: ReadOptions = {}): Promise<Listing<StoredLink>> {
+    const pages = await this.#linkPages(parent, { children: 'true' }, options);
+    return { items: sortedLinks(pages), token: field(pages[0], 'token', isString) };
+  }
+
+  #linkPages(resource: string, query: Record<string, string>, options: ReadOptions): Promise<Pages> {
+    // A URL would turn a lone surrogate into another character.
+    if (/\p{Surrogate}/u.test(uri(resource)))
+      throw invalid('INVALID_RESOURCE_URI', `${quote(resource)} is not valid Unicode`);
+    return getPages(this.#session, 'access-service/v1/links', { resource_uri: resource, ...query }, options);
   }
 
   /** Grants permissions and roles on and below a resource. Like all writes, it returns the revision token. */
@@ -289,14 +303,19 @@ export class Remit extends Queries {
     return this.apply([{ ...revocation, kind: 'revoke' }], options);
   }
 
-  /** Makes a resource also inherit from a parent. With `previousParent`, moves it from there atomically. */
+  /** Makes a resource also inherit from a parent. With `previousParent` or `previous`, replaces a link atomically. */
   link(link: NewLink, options?: WriteOptions): Promise<string> {
     return this.apply([{ ...link, kind: 'link_resource' }], options);
   }
 
-  /** Removes a link, if it exists. */
+  /** Removes all links from a resource to a parent, whatever their limits are. */
   unlink(link: Link, options?: WriteOptions): Promise<string> {
     return this.apply([{ ...link, kind: 'unlink_resource' }], options);
+  }
+
+  /** Removes the link that has exactly these limits, if it exists. */
+  deleteLink(link: LinkDeletion, options?: WriteOptions): Promise<string> {
+    return this.apply([{ ...link, kind: 'delete_link' }], options);
   }
 
   /** Sets the name by which people find a resource. An empty name removes it. */

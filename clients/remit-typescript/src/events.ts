@@ -35,7 +35,7 @@ export interface HistoryEvent {
 export interface EventChange {
   /** Such as `CREATED`, `UPDATED`, `DELETED`, `GRANTED`, `REVOKED` or `LINKED`. After `RESTORED`, reload everything. */
   action: string;
-  /** Such as `GRANT`, `MEMBERSHIP`, `LINK`, `ROLE`, `GROUP`, `PERMISSION` or `RESOURCE_STOP`. */
+  /** Such as `GRANT`, `MEMBERSHIP`, `LINK`, `LIMITED_LINK`, `ROLE`, `GROUP`, `PERMISSION` or `RESOURCE_STOP`. */
   type: string;
   principal: Principal;
   resource: string;
@@ -60,6 +60,9 @@ export interface EventRecord {
   conditions: string[];
   /** For a link, the parent. */
   parent: string | undefined;
+  /** For a `LIMITED_LINK`, its limits. */
+  holdersOf?: string;
+  upTo?: string;
   /** For a permission, its rules. */
   requirements: Requirement[];
   reserved: boolean;
@@ -101,12 +104,16 @@ export function parseChange(change: Answer): EventChange {
 }
 
 function parseRecord(record: Answer): EventRecord {
+  const holdersOf = nested(record, 'holders_of', (pass) => field(pass, 'name', isString));
+  const upTo = nested(record, 'up_to', (role) => field(role, 'name', isString));
   return {
     name: field(record, 'name', isString),
     description: field(record, 'description', isString),
     until: timeOf(record, 'until'),
     conditions: optional(record, 'conditions', isStrings) ?? [],
     parent: optional(record, 'parent_uri', isString),
+    ...(holdersOf !== undefined && { holdersOf }),
+    ...(upTo !== undefined && { upTo }),
     ...parseRules(record, 'name'),
   };
 }

@@ -1,4 +1,5 @@
 export type {
+  BlockingLink,
   CauseFacts,
   ChainEnd,
   Denial,
@@ -27,7 +28,16 @@ export { type Code, RemitError } from './errors.js';
 export type { EventChange, EventRecord, HistoryEvent } from './events.js';
 export type { ExplainedDecision, StaffDetails } from './explained-decision.js';
 export type { Fetch } from './fetch-transport.js';
-export type { Link, NewLink, Parents, ResourceDescription } from './links.js';
+export type {
+  Link,
+  LinkDeletion,
+  LinkLimits,
+  NewLink,
+  Parents,
+  PreviousLink,
+  ResourceDescription,
+  StoredLink,
+} from './links.js';
 export type { ColumnType, Comparison, Expression, FilterColumn, ListFilter, TableDescription } from './list-filter.js';
 export type { ListPageOptions } from './list-page.js';
 export { ResourceList } from './list.js';

@@ -5,8 +5,10 @@ import {
   Authorizer,
   type Change,
   everyone,
+  type Explanation,
   type Expression,
   type Link,
+  type LinkLimits,
   noMapping,
   type Principal,
   Remit,
@@ -15,6 +17,7 @@ import {
   resource,
   type ScopedGroup,
   scopedName,
+  type StoredLink,
   type TenantEvent,
 } from '@remit-io/client';
 import { Pool } from 'pg';
@@ -42,9 +45,22 @@ const codes = [
 function tenantLines(events: readonly TenantEvent[]): string[] {
   return events.flatMap(({ tenant, onBehalfOf, changes }) =>
     changes.map(({ action, type, principal, record, resource: on }) =>
-      [tenant, onBehalfOf, action, type, String(principal), record?.name, on, record?.parent].join('|'),
+      [tenant, onBehalfOf, action, type, String(principal), record?.name, on, record?.parent]
+        .concat(type === 'LIMITED_LINK' ? [record?.holdersOf, record?.upTo] : [])
+        .join('|'),
     ),
   );
+}
+
+function linkLine(link: StoredLink): string {
+  return [link.resource, link.parent, link.holdersOf, link.upTo, link.until?.toISOString().slice(0, 10)].join('|');
+}
+
+function explanationLines({ sources, cause, denial }: Explanation): string[] {
+  if (!cause) return sources[0]?.links.map(linkLine) ?? [];
+  const line = [cause.code, cause.facts.on, cause.facts.parent, cause.facts.pass].join('|');
+  const blocking = denial?.blockingLink;
+  return blocking ? [line, linkLine(blocking.link), String(blocking.passMissing)] : [line];
 }
 
 interface Who {
@@ -62,8 +78,19 @@ interface Asked extends Who {
   values?: Record<string, string>;
 }
 
-interface Changed extends Who {
-  kind: Exclude<Change['kind'], `${'update' | 'delete' | 'require'}_${string}`> | 'update_permission_rules';
+interface Limits {
+  holders_of?: string;
+  up_to?: string;
+}
+
+interface Changed extends Who, Limits {
+  kind:
+    | Exclude<Change['kind'], `${'update' | 'delete' | 'require'}_${string}`>
+    | 'update_permission_rules'
+    | 'put_link'
+    | 'delete_link';
+  replaces?: Limits & { parent: string };
+  at?: string;
   name?: string;
   scope?: string;
   description?: string;
@@ -137,15 +164,29 @@ function questionOf(asked: Asked) {
   return { subject: { principal: principalOf(asked), groups, actor }, permission, resource: uri, values, parents };
 }
 
+function limitsOf({ holders_of, up_to }: Limits): LinkLimits {
+  return { ...(holders_of !== undefined && { holdersOf: holders_of }), ...(up_to !== undefined && { upTo: up_to }) };
+}
+
+function dateOf(time: string | undefined): Date | undefined {
+  return time === undefined ? undefined : new Date(time);
+}
+
 function changeOf(changed: Changed): Change {
-  const { kind, until, ...rest } = changed;
+  const { kind, until, previous, replaces, at, ...rest } = changed;
+  const link = { resource: changed.resource ?? '', parent: changed.parent ?? '', ...limitsOf(changed) };
+  if (kind === 'delete_link') return { kind, ...link, at: dateOf(at) };
+  if (kind === 'put_link') {
+    const replaced = replaces && { parent: replaces.parent, ...limitsOf(replaces) };
+    return { kind: 'link_resource', ...link, until: dateOf(until), previous: replaced };
+  }
   const fields = {
     name: '',
     scope: '',
     principal: '',
     resource: '',
     parent: '',
-    previousParent: changed.previous,
+    previousParent: previous,
     to: '',
     members: [],
     conditions: [],
@@ -220,6 +261,8 @@ async function run(command: Command): Promise<unknown> {
   if (command.op === 'grant' && first?.kind === 'grant') return remit.grant(first, origin);
   if (command.op === 'revoke' && first?.kind === 'revoke') return remit.revoke(first, origin);
   if (command.op === 'link' && first?.kind === 'link_resource') return remit.link(first, origin);
+  if (command.op === 'put_link' && first?.kind === 'link_resource') return remit.link(first, origin);
+  if (command.op === 'delete_link' && first?.kind === 'delete_link') return remit.deleteLink(first, origin);
   if (command.op === 'unlink' && first?.kind === 'unlink_resource') return remit.unlink(first, origin);
   if (command.op === 'set_display_name' && first?.kind === 'set_display_name')
     return remit.setDisplayName(first.resource, first.name, origin);
@@ -269,11 +312,20 @@ async function run(command: Command): Promise<unknown> {
     case 'scoped_groups':
       return (await remit.scopedGroups(scope, asked)).map(recordOf);
     case 'describe_resources':
-      return (await remit.describeResources(resources, asked)).map((one) => Object.values(one));
+      return (await remit.describeResources(resources, asked)).map(({ limitedLinks = [], ...rest }) => [
+        ...Object.values(rest),
+        ...limitedLinks.map(linkLine),
+      ]);
     case 'describe_principals':
       return (await remit.describePrincipals(command.names ?? [], asked)).map((one) => Object.values(one));
     case 'linked_children':
       return remit.linkedChildren(uri, asked);
+    case 'links_from':
+      return (await remit.linksFrom(uri, asked)).items.map(linkLine);
+    case 'links_to':
+      return (await remit.linksTo(uri, asked)).items.map(linkLine);
+    case 'explain_links':
+      return explanationLines(await remit.explain(subject, permission, uri, asked));
     case 'resource_stops': {
       const selected = { principal: principalOf(command) || undefined, permission: command.permission };
       const { items } = await remit.resourceStops(uri, { ...asked, ...selected, includeAbove: command.include_above });

@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/remit-io/remit/clients/remit"
@@ -59,6 +60,9 @@ func createPermissions(changes []remit.Change) (creations []remit.Change) {
 	for _, m := range remit.ChangeMessages(changes) {
 		names = append(names, slices.Concat(m.GetGrant().GetPermissions(), m.GetCreateRole().GetPermissions(),
 			m.GetCreateScopedRole().GetPermissions(), m.GetUpdateRole().GetPermissions(), m.GetStopOnResource().GetPermissions())...)
+		if pass := m.GetPutLink().GetHoldersOf(); strings.TrimSpace(pass) != "" {
+			names = append(names, pass)
+		}
 		if rules := m.GetUpdatePermissionRules(); rules != nil {
 			names = append(names, rules.Permission)
 			for _, required := range conditions.Permissions(rules.AddRequirements...) {

@@ -61,9 +61,13 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 	if err != nil {
 		return err
 	}
-	cases = append(cases, longLists(), largeTenant(), largeFolder())
+	cases = append(cases, longLists(), largeTenant(), largeFolder(), manyLimitedLinks())
 	for i := range t.histories {
 		cases = append(cases, randomCase(t.seed+uint64(i)))
+	}
+	cases = slices.DeleteFunc(cases, func(c testCase) bool { return !strings.Contains(c.Name, t.named) })
+	if len(cases) == 0 {
+		return fmt.Errorf("no case has %q in its name", t.named)
 	}
 	all, err := startAll(ctx, slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool { return k.plain }))
 	if err != nil {
@@ -119,6 +123,9 @@ func withPermissions(changes []change) (all []change) {
 		names := slices.Clone(c.Permissions)
 		if c.Kind == "update_permission_rules" {
 			names = append(names, c.Name)
+		}
+		if c.HoldersOf != nil {
+			names = append(names, *c.HoldersOf)
 		}
 		for _, r := range c.Add {
 			names = append(names, r.Permission)
@@ -295,5 +302,25 @@ func largeFolder() testCase {
 		step{command: command{Op: "apply", Changes: []change{{Kind: "revoke", Principal: "anna", Resource: "/folders/0", Permissions: []string{"read"}}}}},
 		step{command: command{Op: "check_many", Questions: slices.Repeat([]question{heavy}, 100)}, Want: make([]bool, 100)},
 	)
+	return c
+}
+
+// manyLimitedLinks has more links to one parent than a page lists, with plain and limited ones on each page.
+func manyLimitedLinks() testCase {
+	c := testCase{Name: "many limited links", Given: []change{{Kind: "create_role", Name: "viewer", Permissions: []string{"read"}}}}
+	var children, lines []string
+	for i := range 70 {
+		child := fmt.Sprintf("/space/%03d", i)
+		children = append(children, child)
+		lines = append(lines, child+"|/team|||", child+"|/team||viewer|")
+		c.Given = append(c.Given,
+			change{Kind: "put_link", Resource: child, Parent: "/team", limits: limits{UpTo: new("viewer")}},
+			change{Kind: "put_link", Resource: child, Parent: "/team"},
+		)
+	}
+	c.Steps = []step{
+		{command: command{Op: "links_to", question: question{Resource: "/team"}}, Want: lines},
+		{command: command{Op: "linked_children", question: question{Resource: "/team"}}, Want: children},
+	}
 	return c
 }

@@ -50,6 +50,7 @@ var clients = []client{
 func main() {
 	var t trial
 	only := flag.String("only", strings.Join(parts, ","), "the `parts` to run")
+	flag.StringVar(&t.named, "named", "", "play only the cases that have this `text` in their name")
 	flag.IntVar(&t.histories, "histories", 50, "number of random histories to add to the cases")
 	flag.Uint64Var(&t.seed, "seed", 1, "seed of the first history")
 	flag.DurationVar(&t.kills, "kills", time.Minute, "how long to keep killing the leader every five seconds")

@@ -35,6 +35,7 @@ type trial struct {
 	packages  []string
 	parts     []string
 	pages     string
+	named     string // a part of the names of the cases to play
 	histories int
 	seed      uint64
 	kills     time.Duration

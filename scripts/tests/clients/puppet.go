@@ -32,9 +32,14 @@ type command struct {
 	//	list_filter                     question, whose resource and parents are templates, list: the values in the tree, sorted
 	//	list_page                       the same, with a query that ignores its filter: the places of the page's rows in Rows
 	//	scoped_roles, scoped_groups     Scope: a record for each
-	//	describe_resources              Resources: for each, a list of its path, display name, parents and whether it is closed
+	//	describe_resources              Resources: for each, a list of its path, display name, parents and whether it is closed,
+	//	                                followed by a link line for each limited link
 	//	describe_principals             Names: for each that has a display name, a list of the principal and that name
 	//	linked_children                 Resource: its children
+	//	links_from, links_to            Resource: a link line for each, with its resource, parent, pass, role and date of expiry
+	//	explain_links                   question: if it is allowed, the link lines of the first source. Otherwise a line with the cause's
+	//	                                code, resource, parent and pass, and of a blocking link its line and whether the pass is missing
+	//	put_link, delete_link           the one change in Changes, origin: the token
 	//	link, unlink, set_display_name  the one change in Changes, origin: the token
 	//	set_principal_name              the one change in Changes, origin: the token
 	//	grant, revoke                   the one change in Changes, origin: the token
@@ -49,7 +54,7 @@ type command struct {
 	//	move_resource                   Resource, To, origin: the token
 	//	watch                           Token, OnBehalfOf: the reasons of the events after that token, up to Reason
 	//	tenant_history                  Scope, Principal, Resource, OnBehalfOf: for each change of all pages, a line with its tenant, person,
-	//	                                action, type, principal, name, resource and parent
+	//	                                action, type, principal, name, resource and parent, and the pass and role of a limited link
 	//	watch_tenant_history            Scope (a tenant or a pattern), Token (none: from the oldest): those lines for the first batch
 	//	token                           the client's token, or ""
 	//	replica_fallbacks               how many calls the local replica has left to a node, if the kind has one
@@ -158,6 +163,8 @@ type change struct {
 	//	close_resource, open_resource    Resource
 	//	link_resource                    Resource, Parent, Previous
 	//	unlink_resource                  Resource, Parent
+	//	put_link                         Resource, Parent, limits, Until, Replaces
+	//	delete_link                      Resource, Parent, limits, At
 	//	set_display_name                 Resource, Name
 	//	set_principal_name               Principal, Name
 	//	stop_principal, start_principal  Principal
@@ -183,6 +190,21 @@ type change struct {
 	Add         []requirement `json:"add,omitempty"`
 	Remove      []requirement `json:"remove,omitempty"`
 	Reserved    *bool         `json:"reserved,omitempty"`
+
+	limits
+	Replaces *previousLink `json:"replaces,omitempty"`
+	At       string        `json:"at,omitempty"` // RFC 3339
+}
+
+// limits are those of a link. An empty one is passed to the SDK, and a missing one is not.
+type limits struct {
+	HoldersOf *string `json:"holders_of,omitempty"`
+	UpTo      *string `json:"up_to,omitempty"`
+}
+
+type previousLink struct {
+	Parent string `json:"parent"`
+	limits
 }
 
 type requirement struct {

@@ -15,6 +15,7 @@ from ._changes import (
     CreateScopedGroup,
     CreateScopedRole,
     DeleteGroup,
+    DeleteLink,
     DeletePermission,
     DeleteRole,
     Grant,
@@ -62,12 +63,13 @@ from ._errors import (
     UnimplementedError,
 )
 from ._explained_decision import ExplainedDecision, StaffDetails
-from ._links import Link, ResourceDescription
+from ._links import NO_LIMIT, Link, LinkLimits, NoLimit, PreviousLink, ResourceDescription
 from ._list_filter import FilterColumn, FilterNode, ListFilter, TableDescription
 from ._mapping_source import NO_MAPPING, NoMapping
 from ._people import PeoplePage, Person, PersonAccess
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._records import (
+    BlockingLink,
     CauseFacts,
     ChainEnd,
     Denial,
@@ -99,6 +101,7 @@ from ._where import Where
 
 __all__ = [
     "EVERYONE",
+    "NO_LIMIT",
     "NO_MAPPING",
     "AddMembers",
     "AlreadyExistsError",
@@ -107,6 +110,7 @@ __all__ = [
     "AsyncTenantWatch",
     "AsyncWatch",
     "Authorizer",
+    "BlockingLink",
     "Cache",
     "CauseFacts",
     "ChainEnd",
@@ -120,6 +124,7 @@ __all__ = [
     "CreateScopedRole",
     "DeadlineExceededError",
     "DeleteGroup",
+    "DeleteLink",
     "DeletePermission",
     "DeleteRole",
     "Denial",
@@ -141,11 +146,13 @@ __all__ = [
     "InternalError",
     "InvalidArgumentError",
     "Link",
+    "LinkLimits",
     "LinkResource",
     "ListFilter",
     "Listing",
     "Member",
     "MoveResource",
+    "NoLimit",
     "NoMapping",
     "NotAuthenticatedError",
     "NotFoundError",
@@ -157,6 +164,7 @@ __all__ = [
     "PermissionDeniedError",
     "Person",
     "PersonAccess",
+    "PreviousLink",
     "PrincipalDescription",
     "Question",
     "RemainingAccess",

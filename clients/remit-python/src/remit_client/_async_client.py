@@ -16,6 +16,7 @@ from ._async_runner import AsyncRunner
 from ._cache import Cache
 from ._changes import (
     Change,
+    DeleteLink,
     Grant,
     LinkResource,
     Requirements,
@@ -30,7 +31,7 @@ from ._changes import (
 )
 from ._core import Core
 from ._freshness import StaleLog
-from ._links import Link, Parents, ResourceDescription
+from ._links import NO_LIMIT, Link, NoLimit, Parents, PreviousLink, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import AsyncPageQuery, ColumnsOf, Pager
 from ._mapping_source import Follower, IgnoredMappingLog
@@ -302,6 +303,8 @@ class AsyncRemit:
     scoped_roles = _method(_queries.scoped_roles)
     scoped_groups = _method(_queries.scoped_groups)
     linked_children = _method(_queries.linked_children)
+    links_from = _method(_queries.links_from)
+    links_to = _method(_queries.links_to)
     people = _method(_people.people)
     tenant_history = _method(_tenant_history.tenant_history)
     dry_run = _method(_queries.dry_run)
@@ -351,14 +354,45 @@ class AsyncRemit:
         return await self.apply([Revoke(principal, resource, permissions=permissions, roles=roles)], **options)
 
     async def link(
-        self, resource: str, parent: str, *, previous_parent: str | None = None, **options: Unpack[WriteOptions]
+        self,
+        resource: str,
+        parent: str,
+        *,
+        previous_parent: str | None = None,
+        holders_of: str | NoLimit = NO_LIMIT,
+        up_to: str | NoLimit = NO_LIMIT,
+        until: Until = None,
+        previous: PreviousLink | None = None,
+        **options: Unpack[WriteOptions],
     ) -> str:
         """Make a resource also inherit from a parent. With `previous_parent`, move it from there atomically."""
-        return await self.apply([LinkResource(resource, parent, previous_parent=previous_parent)], **options)
+        change = LinkResource(
+            resource,
+            parent,
+            previous_parent=previous_parent,
+            holders_of=holders_of,
+            up_to=up_to,
+            until=until,
+            previous=previous,
+        )
+        return await self.apply([change], **options)
 
     async def unlink(self, resource: str, parent: str, **options: Unpack[WriteOptions]) -> str:
-        """Remove the link from a resource to a parent, if it exists."""
+        """Remove all links from a resource to a parent, whatever their limits are."""
         return await self.apply([UnlinkResource(resource, parent)], **options)
+
+    async def delete_link(
+        self,
+        resource: str,
+        parent: str,
+        *,
+        holders_of: str | NoLimit = NO_LIMIT,
+        up_to: str | NoLimit = NO_LIMIT,
+        at: Until = None,
+        **options: Unpack[WriteOptions],
+    ) -> str:
+        """Remove the link that has exactly these limits. `at` schedules that, and never extends its expiry."""
+        return await self.apply([DeleteLink(resource, parent, holders_of=holders_of, up_to=up_to, at=at)], **options)
 
     async def set_display_name(self, resource: str, name: str, **options: Unpack[WriteOptions]) -> str:
         """Set the name by which people find a resource. An empty name removes it."""

@@ -4,6 +4,7 @@ from datetime import datetime, timedelta, timezone
 
 from . import _changes as c
 from ._errors import InvalidArgumentError
+from ._link_fields import delete_link_fields, link_fields
 from ._questions import Json, principal_fields
 
 
@@ -50,9 +51,10 @@ def change_fields(change: c.Change) -> Json:
             return {"close_resource": {"resource_uri": resource}}
         case c.OpenResource(resource):
             return {"open_resource": {"resource_uri": resource}}
-        case c.LinkResource(resource, parent, previous_parent=previous):
-            move = {} if previous is None else {"previous_parent_uri": previous}
-            return {"link_resource": {"resource_uri": resource, "parent_uri": parent, **move}}
+        case c.LinkResource(until=until):
+            return link_fields(change) | _until_field(until)
+        case c.DeleteLink(at=at):
+            return delete_link_fields(change) | _until_field(at)
         case c.UnlinkResource(resource, parent):
             return {"unlink_resource": {"resource_uri": resource, "parent_uri": parent}}
         case c.SetDisplayName(resource, name):

@@ -5,6 +5,7 @@ from dataclasses import KW_ONLY, dataclass
 from datetime import datetime, timedelta
 from typing import TypeAlias
 
+from ._links import NO_LIMIT, NoLimit, PreviousLink
 from ._questions import Everyone, as_names
 
 Until: TypeAlias = datetime | timedelta | None
@@ -257,21 +258,38 @@ class OpenResource:
 class LinkResource:
     """Make a resource, and everything below it, also inherit from a parent.
 
-    With `previous_parent`, this is an atomic move, which fails with `LINK_NOT_FOUND` if that is not a parent.
+    With `previous_parent`, this is an atomic move, which fails with `LINK_NOT_FOUND` if that is not a parent, and
+    with `LINK_LIMITED` if a link to it has limits or expires. `Remit.link` describes the other arguments.
     """
 
     resource: str
     parent: str
     _: KW_ONLY
     previous_parent: str | None = None
+    holders_of: str | NoLimit = NO_LIMIT
+    up_to: str | NoLimit = NO_LIMIT
+    until: Until = None
+    previous: PreviousLink | None = None
 
 
 @dataclass(frozen=True)
 class UnlinkResource:
-    """Remove the link from a resource to a parent, if it exists."""
+    """Remove all links from a resource to a parent, whatever their limits are."""
 
     resource: str
     parent: str
+
+
+@dataclass(frozen=True)
+class DeleteLink:
+    """Remove the link that has exactly these limits, if it exists. With `at`, schedule that."""
+
+    resource: str
+    parent: str
+    _: KW_ONLY
+    holders_of: str | NoLimit = NO_LIMIT
+    up_to: str | NoLimit = NO_LIMIT
+    at: Until = None
 
 
 @dataclass(frozen=True)
@@ -381,6 +399,7 @@ Change: TypeAlias = (
     | OpenResource
     | LinkResource
     | UnlinkResource
+    | DeleteLink
     | SetDisplayName
     | SetPrincipalName
     | StopPrincipal

@@ -14,6 +14,7 @@ from ._agreements import REPORT_DELAY
 from ._cache import Cache
 from ._changes import (
     Change,
+    DeleteLink,
     Grant,
     LinkResource,
     Requirements,
@@ -28,7 +29,7 @@ from ._changes import (
 )
 from ._core import Core
 from ._freshness import StaleLog
-from ._links import Link, Parents, ResourceDescription
+from ._links import NO_LIMIT, Link, NoLimit, Parents, PreviousLink, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
 from ._list_page import ColumnsOf, PageQuery, Pager
 from ._mapping_source import Follower, IgnoredMappingLog
@@ -353,6 +354,8 @@ class Remit:
     scoped_roles = _method(_queries.scoped_roles)
     scoped_groups = _method(_queries.scoped_groups)
     linked_children = _method(_queries.linked_children)
+    links_from = _method(_queries.links_from)
+    links_to = _method(_queries.links_to)
     people = _method(_people.people)
     tenant_history = _method(_tenant_history.tenant_history)
     dry_run = _method(_queries.dry_run)
@@ -413,14 +416,60 @@ class Remit:
         return self.apply([Revoke(principal, resource, permissions=permissions, roles=roles)], **options)
 
     def link(
-        self, resource: str, parent: str, *, previous_parent: str | None = None, **options: Unpack[WriteOptions]
+        self,
+        resource: str,
+        parent: str,
+        *,
+        previous_parent: str | None = None,
+        holders_of: str | NoLimit = NO_LIMIT,
+        up_to: str | NoLimit = NO_LIMIT,
+        until: Until = None,
+        previous: PreviousLink | None = None,
+        **options: Unpack[WriteOptions],
     ) -> str:
-        """Make a resource also inherit from a parent. With `previous_parent`, move it from there atomically."""
-        return self.apply([LinkResource(resource, parent, previous_parent=previous_parent)], **options)
+        """Make a resource also inherit from a parent. With `previous_parent`, move it from there atomically.
+
+        The limits are part of a link's identity, so any other links to that parent stay. None is not a valid limit.
+
+        Args:
+            resource: The resource that inherits, with everything below it.
+            parent: The resource to inherit from.
+            previous_parent: For a move, the former parent. Neither link can have limits or expire.
+            holders_of: A permission, the pass. The link works only for principals who have it on `resource`, by path
+                and without conditions.
+            up_to: A role. The link passes on only its unconditional permissions.
+            until: When the link expires. If it already exists, the later expiry wins.
+            previous: The link to replace atomically, for a move or a change of limits. The new link keeps its expiry,
+                unless `until` is set.
+            options: See `apply`.
+        """
+        change = LinkResource(
+            resource,
+            parent,
+            previous_parent=previous_parent,
+            holders_of=holders_of,
+            up_to=up_to,
+            until=until,
+            previous=previous,
+        )
+        return self.apply([change], **options)
 
     def unlink(self, resource: str, parent: str, **options: Unpack[WriteOptions]) -> str:
-        """Remove the link from a resource to a parent, if it exists."""
+        """Remove all links from a resource to a parent, whatever their limits are."""
         return self.apply([UnlinkResource(resource, parent)], **options)
+
+    def delete_link(
+        self,
+        resource: str,
+        parent: str,
+        *,
+        holders_of: str | NoLimit = NO_LIMIT,
+        up_to: str | NoLimit = NO_LIMIT,
+        at: Until = None,
+        **options: Unpack[WriteOptions],
+    ) -> str:
+        """Remove the link that has exactly these limits. `at` schedules that, and never extends its expiry."""
+        return self.apply([DeleteLink(resource, parent, holders_of=holders_of, up_to=up_to, at=at)], **options)
 
     def set_display_name(self, resource: str, name: str, **options: Unpack[WriteOptions]) -> str:
         """Set the name by which people find a resource. An empty name removes it."""

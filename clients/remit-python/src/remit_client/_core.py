@@ -35,7 +35,7 @@ from ._list_filter import FilterRequest, ListFilter, node_in
 from ._options import ReadOptions, WriteOptions, reject_unknown, valid_fresh_mapping, valid_request_id
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
-from ._records import PrincipalDescription
+from ._records import PrincipalDescription, links_in
 from ._settings import Settings, valid_timeout
 from ._steps import Follow, Sleep, Steps
 from ._stops import StopResult, stop_result_in
@@ -539,7 +539,8 @@ def _where_in(pages: list[Json]) -> Where:
 
 def _description_in(message: Json) -> ResourceDescription:
     resource, name = field(message, "resource_uri", str), field(message, "display_name", str)
-    return ResourceDescription(resource, name, tuple(texts(message, "parent_uris")), field(message, "closed", bool))
+    parents, limited_links = tuple(texts(message, "parent_uris")), links_in(message, "limited_links")
+    return ResourceDescription(resource, name, parents, field(message, "closed", bool), limited_links)
 
 
 def _allowed_in(result: object, place: int) -> bool:

@@ -1,11 +1,35 @@
 """Parents in requests, and what remit stores about a resource besides its grants."""
 
+import enum
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
-from typing import Any, TypeAlias
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime
+from typing import Any, Final, TypeAlias, TypedDict
+
+from ._errors import InvalidArgumentError
 
 MaybeNone: TypeAlias = Any
 """As in typeshed: a field accepts None, but code that reads it need not expect that."""
+
+
+class NoLimit(enum.Enum):
+    """The type of `NO_LIMIT`."""
+
+    NO_LIMIT = enum.auto()
+
+    def __repr__(self) -> str:
+        return self.name
+
+
+NO_LIMIT: Final = NoLimit.NO_LIMIT
+"""The default of a link's limits. None is an error, so that a missing value never creates a link without limits."""
+
+
+class LinkLimits(TypedDict, total=False):
+    """The limits of a link, as keyword arguments."""
+
+    holders_of: str
+    up_to: str
 
 
 @dataclass(frozen=True)
@@ -13,11 +37,35 @@ class Link:
     """Makes a resource inherit from a parent, for one request. `LinkResource` stores a link.
 
     In a check, a link with None at either end is missing, like one with a NULL column in a list filter. In a
-    result, both ends are paths.
+    result, both ends are paths. Only a link in a result can have limits or expire, and a check rejects such a link.
     """
 
     resource: str | MaybeNone
     parent: str | MaybeNone
+    _: KW_ONLY
+    holders_of: str | None = None
+    up_to: str | None = None
+    until: datetime | None = None
+
+    @property
+    def limits(self) -> LinkLimits:
+        """The limits that it has, as in `remit.delete_link(link.resource, link.parent, **link.limits)`."""
+        limits: LinkLimits = {}
+        if self.holders_of is not None:
+            limits["holders_of"] = self.holders_of
+        if self.up_to is not None:
+            limits["up_to"] = self.up_to
+        return limits
+
+
+@dataclass(frozen=True)
+class PreviousLink:
+    """Identifies the link of a resource that `link` replaces, by its parent and exact limits."""
+
+    parent: str
+    _: KW_ONLY
+    holders_of: str | NoLimit = NO_LIMIT
+    up_to: str | NoLimit = NO_LIMIT
 
 
 Parents: TypeAlias = Iterable[str | Link | None]
@@ -30,9 +78,11 @@ class ResourceDescription:
     resource: str
     display_name: str
     parents: tuple[str, ...]
-    """Its own stored parents, sorted."""
+    """The parents to which it has a permanent link without limits, sorted."""
     closed: bool
     """If it is closed, its links have no effect."""
+    limited_links: tuple[Link, ...] = ()
+    """Its links that have limits or expire, sorted by parent."""
 
 
 def as_parents(parents: Parents | None) -> tuple[str | Link | None, ...]:
@@ -58,6 +108,9 @@ def _link_fields(link: object) -> dict[str, str]:
     match link:
         case str():
             return {"parent_uri": link}
+        case Link() if link.holders_of is not None or link.up_to is not None or link.until is not None:
+            message = f"invalid parent {link!r}: only a stored link can have limits or expire, so omit it"
+            raise InvalidArgumentError("INVALID_LINK", message)
         # A node would apply a link without a resource to every resource of the request.
         case Link(str(resource), str(parent)) if resource:
             return {"resource_uri": resource, "parent_uri": parent}

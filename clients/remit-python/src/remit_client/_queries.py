@@ -16,7 +16,7 @@ from ._change_fields import change_fields
 from ._changes import Change
 from ._core import APPLY, LIST_LINKS, RESOURCE_STOPS, SCOPED_GROUPS, SCOPED_ROLES, Core, next_cursor, warn_of_conditions
 from ._errors import FailedPreconditionError, InvalidArgumentError, older_node
-from ._links import Parents, parents_field
+from ._links import Link, Parents, parents_field
 from ._options import ReadOptions
 from ._questions import EVERYONE, Everyone, Json, Values, Who, subject_fields, values_field
 from ._records import Effect, Explanation, Group, Holders, Listing, Member, Permission, Role, StoredGrant
@@ -234,9 +234,29 @@ def scoped_groups(core: Core, scope: str, **options: Unpack[ReadOptions]) -> Ste
 
 
 def linked_children(core: Core, parent: str, **options: Unpack[ReadOptions]) -> Steps[Listing[str]]:
-    """Return the resources that have a stored link to exactly this parent, sorted."""
+    """Return the resources that have a permanent link without limits to exactly this parent. See also `links_to`."""
     pages = yield from core.read_pages("GET", LIST_LINKS, {"resource_uri": parse(parent), "children": True}, options)
     return _listing(pages, "links", lambda link: field(link, "resource_uri", str))
+
+
+def links_from(core: Core, resource: str, **options: Unpack[ReadOptions]) -> Steps[Listing[Link]]:
+    """Return all stored links from exactly this resource, sorted by parent and limits."""
+    pages = yield from core.read_pages("GET", LIST_LINKS, {"resource_uri": parse(resource)}, options)
+    return _stored_links(pages)
+
+
+def links_to(core: Core, parent: str, **options: Unpack[ReadOptions]) -> Steps[Listing[Link]]:
+    """Return all stored links to exactly this parent, sorted by resource and limits."""
+    pages = yield from core.read_pages("GET", LIST_LINKS, {"resource_uri": parse(parent), "children": True}, options)
+    return _stored_links(pages)
+
+
+def _stored_links(pages: list[Json]) -> Listing[Link]:
+    links = _listing(pages, "links", records.link_in)
+    for page in pages:
+        links.extend(records.links_in(page, "limited_links"))
+    links.sort(key=lambda link: (link.resource, link.parent, link.holders_of or "", link.up_to or ""))
+    return links
 
 
 def dry_run(

@@ -42,7 +42,7 @@ class Source:
     """The links that lead from the requested resource to the grant, up to 100."""
     everyone: bool
     until: datetime | None
-    """When the grant, or a membership that provides it, expires."""
+    """When the grant, or a membership or link that provides it, expires."""
 
 
 @dataclass(frozen=True)
@@ -112,6 +112,17 @@ class Holders(Listing[Holder]):
 
 
 @dataclass(frozen=True)
+class BlockingLink:
+    """The nearest link whose limit keeps a grant from being inherited."""
+
+    link: Link
+    pass_missing: bool
+    """Whether the principal lacks the link's pass. Otherwise the link's role lacks the permission."""
+    source: Source | None
+    """A grant that would apply if no link had limits, if the API key can read it."""
+
+
+@dataclass(frozen=True)
 class Denial:
     """Why a check is denied, and the closest matches."""
 
@@ -127,6 +138,8 @@ class Denial:
     """A grant that would apply without the stop or the requirement."""
     chain_ends: tuple[ChainEnd, ...] = ()
     """Where the chains of links from the resource end, none of which leads to a grant."""
+    blocking_link: BlockingLink | None = None
+    """Set with `LINK_LIMITED`, if the API key can read the grants of its resource."""
 
 
 @dataclass(frozen=True)
@@ -158,17 +171,19 @@ class CauseFacts:
     resource: str | None
     required_by: str | None
     on: str | None
-    """The resource of the stop or grant, or the one that is closed or was unlinked."""
+    """The resource of the stop or grant, the closed one, or the child of the link."""
     holder: str | None
     """Whose grant or membership it is: the principal, or one of its groups."""
     group: str | None
     role: str | None
     parent: str | None
-    """With `UNLINKED`, the former parent."""
+    """The parent of the link that blocks, was removed or has expired."""
     condition: str | None
     stop: ResourceStop | None
     mapping: str | None
     """The mapping that has placed the stop, or closed the resource."""
+    pass_: str | None = None
+    """With `PASS_MISSING`, the permission that is lacking on `on`."""
 
 
 @dataclass(frozen=True)
@@ -387,15 +402,24 @@ def _source_in(source: Json) -> Source:
         roles=names_in(source, "roles"),
         conditions=tuple(map(conditions_in, objects_in(source, "roles"))),
         groups=tuple(texts(source, "groups")),
-        links=_links_in(source, "links"),
+        links=links_in(source, "links"),
         everyone=bool(source.get("everyone")),
         until=time_in(source, "until"),
     )
 
 
-def _links_in(message: Json, name: str) -> tuple[Link, ...]:
-    links = objects_in(message, name)
-    return tuple(Link(field(link, "resource_uri", str), field(link, "parent_uri", str)) for link in links)
+def links_in(message: Json, name: str) -> tuple[Link, ...]:
+    return tuple(map(link_in, objects_in(message, name)))
+
+
+def link_in(message: Json) -> Link:
+    return Link(
+        field(message, "resource_uri", str),
+        field(message, "parent_uri", str),
+        holders_of=None if message.get("holders_of") is None else field(message, "holders_of", str),
+        up_to=None if message.get("up_to") is None else field(message, "up_to", str),
+        until=time_in(message, "until"),
+    )
 
 
 def omitted_in(message: Json) -> Omitted | None:
@@ -403,7 +427,7 @@ def omitted_in(message: Json) -> Omitted | None:
         return None
     omitted = field(message, "omitted", dict)
     values, request_values = tuple(texts(omitted, "values")), tuple(texts(omitted, "request_values"))
-    return Omitted(field(omitted, "type", str), _links_in(omitted, "parents"), values, request_values)
+    return Omitted(field(omitted, "type", str), links_in(omitted, "parents"), values, request_values)
 
 
 def type_error_in(message: Json) -> TypeMismatch | None:
@@ -415,7 +439,7 @@ def type_error_in(message: Json) -> TypeMismatch | None:
 
 def _chain_end_in(end: Json) -> ChainEnd:
     resource, type_name = field(end, "resource_uri", str), field(end, "type", str)
-    return ChainEnd(resource, type_name or None, _links_in(end, "links"), field(end, "closed", bool))
+    return ChainEnd(resource, type_name or None, links_in(end, "links"), field(end, "closed", bool))
 
 
 def holder_in(message: Json) -> Holder:
@@ -481,6 +505,7 @@ def _cause_facts_in(message: Json) -> CauseFacts:
         condition=field(message["condition"], "condition", str) if message.get("condition") else None,
         stop=stop_in(field(message, "stop", dict)) if message.get("stop") else None,
         mapping=message.get("mapping") or None,
+        pass_=message.get("pass") or None,
     )
 
 
@@ -507,6 +532,17 @@ def _denial_in(message: Json) -> Denial:
         stop=stop_in(field(message, "stop", dict)) if message.get("stop") else None,
         restricted=_source_in(field(message, "blocked", dict)) if message.get("blocked") else None,
         chain_ends=tuple(map(_chain_end_in, objects_in(message, "chain_ends"))),
+        blocking_link=_blocking_link_in(field(message, "blocking_link", dict))
+        if message.get("blocking_link")
+        else None,
+    )
+
+
+def _blocking_link_in(message: Json) -> BlockingLink:
+    return BlockingLink(
+        link=link_in(field(message, "link", dict)),
+        pass_missing=field(message, "pass_missing", bool),
+        source=_source_in(field(message, "source", dict)) if message.get("source") else None,
     )
 
 

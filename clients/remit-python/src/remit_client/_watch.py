@@ -46,7 +46,7 @@ class EventChange:
     action: str
     """Such as `GRANTED` or `UNLINKED`. After `RESTORED`, reload everything."""
     type: str
-    """Such as `GRANT`, `ROLE`, `MEMBERSHIP`, `LINK` or `RESOURCE_STOP`."""
+    """Such as `GRANT`, `ROLE`, `MEMBERSHIP`, `LINK`, `LIMITED_LINK` or `RESOURCE_STOP`."""
     name: str
     principal: str | Everyone
     resource: str
@@ -59,6 +59,10 @@ class EventChange:
     requirements: tuple[Requirement, ...] = ()
     """For a permission, those that it now requires."""
     reserved: bool = False
+    holders_of: str = ""
+    """For a `LIMITED_LINK`, its pass."""
+    up_to: str = ""
+    """For a `LIMITED_LINK`, its role."""
 
 
 @dataclass(frozen=True)
@@ -229,4 +233,6 @@ def change_in(message: Json) -> EventChange:
         until=time_in(record, "until"),
         requirements=requirements_in(record, "name"),
         reserved=bool(record.get("reserved")),
+        holders_of=field(record["holders_of"], "name", str) if record.get("holders_of") else "",
+        up_to=field(record["up_to"], "name", str) if record.get("up_to") else "",
     )

@@ -1,6 +1,8 @@
 import { type Answer, field, isObjects, isString, nested } from '../answer.js';
 import type { ChangeFields } from '../changes.js';
 import { invalid } from '../errors.js';
+import { deleteLinkFields } from '../link-changes.js';
+import { parseLink } from '../links.js';
 import { cursorOf } from '../pages.js';
 
 /** About 400 years, which puts even a mocked date of 1970 far into the node's future. */
@@ -10,8 +12,8 @@ const latest = Date.parse('9999-12-31T00:00:00Z');
 const timestamps = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 
 /**
- * Makes the grants and memberships of a fake expire by `Date.now()`, which a test can mock, instead of by the node's
- * clock. The node stores each expiry with a delay that it never reaches, and still decides which one counts.
+ * Makes the grants, memberships and links of a fake expire by `Date.now()`, which a test can mock, instead of by the
+ * node's clock. The node stores each expiry with a delay that it never reaches, and still decides which one counts.
  */
 export class Expiries {
   /** The times that were sent to the node, with the delay. */
@@ -20,8 +22,8 @@ export class Expiries {
   /** Adds the delay to the expiries in a transaction. */
   postpone(changes: readonly ChangeFields[]): ChangeFields[] {
     return changes.map((change) => {
-      const { until, grant, revoke, add_members, remove_members } = change;
-      const isAccess = [grant, revoke, add_members, remove_members].some(Boolean);
+      const { until, grant, revoke, add_members, remove_members, put_link, delete_link } = change;
+      const isAccess = [grant, revoke, add_members, remove_members, put_link, delete_link].some(Boolean);
       return until && isAccess ? { ...change, until: this.#postponeTime(until) } : change;
     });
   }
@@ -61,6 +63,8 @@ export class Expiries {
 }
 
 function removalOf(ending: Answer): ChangeFields {
+  const link = nested(ending, 'link', parseLink);
+  if (link) return deleteLinkFields(link);
   const principal = field(ending, 'principal_id', isString);
   const group = field(ending, 'group', isString);
   if (group !== '') return { remove_members: { name: group, members: [principal] } };

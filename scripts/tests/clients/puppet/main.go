@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/clients/remit/remittest"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
 // fields are those of commands, questions and changes.
@@ -53,6 +54,11 @@ type fields struct {
 	Until      time.Time
 	OnBehalfOf string `json:"on_behalf_of"`
 	RequestID  string `json:"request_id"`
+
+	HoldersOf *string `json:"holders_of"`
+	UpTo      *string `json:"up_to"`
+	Replaces  *fields
+	At        time.Time
 }
 
 func main() {
@@ -188,7 +194,11 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		described, err := client.DescribeResources(ctx, c.Resources, asking...)
 		rows := [][]any{}
 		for _, d := range described {
-			rows = append(rows, []any{d.Resource, d.DisplayName, append([]string{}, d.Parents...), d.Closed})
+			row := []any{d.Resource, d.DisplayName, append([]string{}, d.Parents...), d.Closed}
+			for _, link := range d.LimitedLinks {
+				row = append(row, linkLine(link))
+			}
+			rows = append(rows, row)
 		}
 		return rows, err
 	case "describe_principals":
@@ -200,6 +210,22 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		return rows, err
 	case "linked_children":
 		return client.LinkedChildren(ctx, c.Resource, asking...)
+	case "links_from":
+		links, err := client.LinksFrom(ctx, c.Resource, asking...)
+		return linkLines(links.Items), err
+	case "links_to":
+		links, err := client.LinksTo(ctx, c.Resource, asking...)
+		return linkLines(links.Items), err
+	case "explain_links":
+		why, err := client.Explain(ctx, c.subject(), c.Permission, c.Resource, asking...)
+		if err != nil {
+			return nil, err
+		}
+		return explanationLines(why), nil
+	case "put_link":
+		return client.PutLink(ctx, c.changes()[0].(remit.PutLink), writing...)
+	case "delete_link":
+		return client.DeleteLink(ctx, c.changes()[0].(remit.DeleteLink), writing...)
 	case "link":
 		return client.Link(ctx, c.changes()[0].(remit.LinkResource), writing...)
 	case "unlink":
@@ -314,6 +340,8 @@ func (c *fields) changes() (all []remit.Change) {
 			"open_resource":       remit.OpenResource{Resource: c.Resource},
 			"link_resource":       remit.LinkResource{Resource: c.Resource, Parent: c.Parent, PreviousParent: c.Previous},
 			"unlink_resource":     remit.UnlinkResource{Resource: c.Resource, Parent: c.Parent},
+			"put_link":            c.putLink(),
+			"delete_link":         remit.DeleteLink{Resource: c.Resource, Parent: c.Parent, Limits: c.limits(), At: c.At},
 			"set_display_name":    remit.SetDisplayName{Resource: c.Resource, Name: c.Name},
 			"set_principal_name":  remit.SetPrincipalName{Principal: c.Principal, Name: c.Name},
 			"stop_principal":      remit.StopPrincipal{Principal: c.Principal},
@@ -341,7 +369,11 @@ func tenantLines(events []remit.TenantEvent) []string {
 	lines := []string{}
 	for _, e := range events {
 		for _, c := range e.Changes {
-			lines = append(lines, strings.Join([]string{e.Tenant, e.OnBehalfOf, c.Action.String(), c.Type.String(), c.Principal, c.Name, c.Resource, c.Parent}, "|"))
+			parts := []string{e.Tenant, e.OnBehalfOf, c.Action.String(), c.Type.String(), c.Principal, c.Name, c.Resource, c.Parent}
+			if c.Type == historyv1.RecordType_LIMITED_LINK {
+				parts = append(parts, c.HoldersOf, c.UpTo)
+			}
+			lines = append(lines, strings.Join(parts, "|"))
 		}
 	}
 	return lines

@@ -5,13 +5,17 @@ import access.v1.AccessServiceOuterClass.RemoveGroupMembersRequest;
 import access.v1.AccessServiceOuterClass.StartOnResourceRequest;
 import access.v1.AccessServiceOuterClass.StopOnResourceRequest;
 import changes.v1.ChangesServiceOuterClass.Change;
+import changes.v1.ChangesServiceOuterClass.DeleteLinkRequest;
 import changes.v1.ChangesServiceOuterClass.LinkResourceRequest;
+import changes.v1.ChangesServiceOuterClass.PreviousLink;
+import changes.v1.ChangesServiceOuterClass.PutLinkRequest;
 import changes.v1.ChangesServiceOuterClass.RemovePrincipalFromResourceRequest;
 import changes.v1.ChangesServiceOuterClass.RemovePrincipalRequest;
 import changes.v1.ChangesServiceOuterClass.RemoveResourceRequest;
 import changes.v1.ChangesServiceOuterClass.UnlinkResourceRequest;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import permio.permissions.v1.Permissions.GrantUserPermissionsAndRolesOnResourceRequest;
 import permio.permissions.v1.Permissions.RevokeUserPermissionsAndRolesOnResourceRequest;
 
@@ -53,9 +57,18 @@ public final class Changes {
     return Change.newBuilder().setRemoveMembers(RemoveGroupMembersRequest.newBuilder().setName(group).addAllMembers(members)).build();
   }
 
-  /** Makes a grant or a membership expire. */
+  /** Makes a grant, a membership or a link expire. For {@link #deleteLink}, it schedules the removal. */
   public static Change until(Instant expiry, Change change) {
-    return change.toBuilder().setUntil(expiry.toString()).build();
+    Change.Builder expiring = change.toBuilder().setUntil(expiry.toString());
+    // The changes that work at any feature level cannot expire.
+    if (change.hasLinkResource() && !change.getLinkResource().hasPreviousParentUri()) {
+      LinkResourceRequest link = change.getLinkResource();
+      expiring.setPutLink(putLinkRequest(link.getResourceUri(), link.getParentUri(), LinkLimits.NONE));
+    } else if (change.getUnlinkResource().getKeepLimited()) {
+      UnlinkResourceRequest link = change.getUnlinkResource();
+      expiring.setDeleteLink(deleteLinkRequest(link.getResourceUri(), link.getParentUri(), LinkLimits.NONE));
+    }
+    return expiring.build();
   }
 
   /** Makes a resource inherit from a parent. */
@@ -63,7 +76,35 @@ public final class Changes {
     return Change.newBuilder().setLinkResource(LinkResourceRequest.newBuilder().setResourceUri(resource).setParentUri(parent)).build();
   }
 
-  /** Removes a link. */
+  /** Adds a link with limits, and keeps any other links to that parent. To change a limit, use {@link #replaceLink}. */
+  public static Change link(String resource, String parent, LinkLimits limits) {
+    if (limits.equals(LinkLimits.NONE)) { // this works at any feature level
+      return link(resource, parent);
+    }
+    return Change.newBuilder().setPutLink(putLinkRequest(resource, parent, limits)).build();
+  }
+
+  /**
+   * Replaces one of a resource's links, for a move or a change of limits. The new link keeps its expiry, unless {@link #until} sets one.
+   * If the previous link does not exist, the commit fails with {@code LINK_NOT_FOUND}.
+   */
+  public static Change replaceLink(String resource, String previousParent, LinkLimits previousLimits, String parent, LinkLimits limits) {
+    var previous = PreviousLink.newBuilder().setParentUri(previousParent);
+    Optional.ofNullable(previousLimits.pass).ifPresent(previous::setHoldersOf);
+    Optional.ofNullable(previousLimits.role).ifPresent(previous::setUpTo);
+    return Change.newBuilder().setPutLink(putLinkRequest(resource, parent, limits).setPrevious(previous)).build();
+  }
+
+  /** Removes the link that has exactly these limits, if it exists. */
+  public static Change deleteLink(String resource, String parent, LinkLimits limits) {
+    if (limits.equals(LinkLimits.NONE)) { // this works at any feature level
+      var unlink = unlink(resource, parent).getUnlinkResource().toBuilder();
+      return Change.newBuilder().setUnlinkResource(unlink.setKeepLimited(true)).build();
+    }
+    return Change.newBuilder().setDeleteLink(deleteLinkRequest(resource, parent, limits)).build();
+  }
+
+  /** Removes all links from a resource to a parent, whatever their limits are. */
   public static Change unlink(String resource, String parent) {
     return Change.newBuilder().setUnlinkResource(UnlinkResourceRequest.newBuilder().setResourceUri(resource).setParentUri(parent)).build();
   }
@@ -109,6 +150,20 @@ public final class Changes {
   /** Removes all grants, links and display names on and below a resource, and the roles and groups whose scope is there. */
   public static Change removeResource(String resource) {
     return Change.newBuilder().setRemoveResource(RemoveResourceRequest.newBuilder().setResourceUri(resource)).build();
+  }
+
+  private static PutLinkRequest.Builder putLinkRequest(String resource, String parent, LinkLimits limits) {
+    var request = PutLinkRequest.newBuilder().setResourceUri(resource).setParentUri(parent);
+    Optional.ofNullable(limits.pass).ifPresent(request::setHoldersOf);
+    Optional.ofNullable(limits.role).ifPresent(request::setUpTo);
+    return request;
+  }
+
+  private static DeleteLinkRequest.Builder deleteLinkRequest(String resource, String parent, LinkLimits limits) {
+    var request = DeleteLinkRequest.newBuilder().setResourceUri(resource).setParentUri(parent);
+    Optional.ofNullable(limits.pass).ifPresent(request::setHoldersOf);
+    Optional.ofNullable(limits.role).ifPresent(request::setUpTo);
+    return request;
   }
 
   private static String principalOf(Subject who) {

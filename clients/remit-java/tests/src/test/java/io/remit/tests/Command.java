@@ -6,6 +6,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.remit.client.Changes;
 import io.remit.client.Check;
+import io.remit.client.LinkLimits;
 import io.remit.client.Resource;
 import io.remit.client.Subject;
 import java.time.Instant;
@@ -72,6 +73,8 @@ record Command(Map<String, Object> fields) {
       case "remove_members" -> Changes.removeMembers(text("name"), list("members"));
       case "link_resource" -> Changes.link(resource, text("parent"));
       case "unlink_resource" -> Changes.unlink(resource, text("parent"));
+      case "put_link" -> putLink();
+      case "delete_link" -> Changes.deleteLink(resource, text("parent"), limits());
       case "remove_principal" -> Changes.removePrincipal(text("principal"));
       case "remove_principal_from_resource" -> Changes.removePrincipalFromResource(text("principal"), resource);
       case "remove_resource" -> Changes.removeResource(resource);
@@ -81,7 +84,21 @@ record Command(Map<String, Object> fields) {
           has("permissions") ? Changes.start(subject(), resource, list("permissions")) : Changes.start(subject(), resource);
       default -> parse(Map.of(kind, apiFields()), Change.newBuilder()).build();
     };
-    return has("until") ? Changes.until(Instant.parse(text("until")), change) : change;
+    String expiry = has("at") ? text("at") : text("until");
+    return expiry.isEmpty() ? change : Changes.until(Instant.parse(expiry), change);
+  }
+
+  private Change putLink() {
+    if (!has("replaces")) {
+      return Changes.link(text("resource"), text("parent"), limits());
+    }
+    var previous = new Command(map("replaces"));
+    return Changes.replaceLink(text("resource"), previous.text("parent"), previous.limits(), text("parent"), limits());
+  }
+
+  private LinkLimits limits() {
+    LinkLimits limits = has("holders_of") ? LinkLimits.holdersOf(text("holders_of")) : LinkLimits.NONE;
+    return has("up_to") ? limits.andUpTo(text("up_to")) : limits;
   }
 
   /** Fills a request with the fields that it has. */

@@ -88,9 +88,11 @@ public final class Puppet {
             (filter, after, limit) -> rows.subList(after + 1, rows.size()))).stream().map(rows::indexOf).toList();
       }
       case "apply", "grant", "revoke", "link", "unlink", "set_display_name", "set_principal_name", "start_on_resource",
-          "update_permission_rules" -> commit(remit, c, c.each("changes").stream().map(change -> change.change(change.text("kind"))));
+          "update_permission_rules", "put_link", "delete_link" ->
+          commit(remit, c, c.each("changes").stream().map(change -> change.change(change.text("kind"))));
       case "remove_principal", "remove_principal_from_resource", "remove_resource", "move_resource" ->
           commit(remit, c, Stream.of(c.change(op)));
+      case "explain_links" -> LinkLines.of(remit.explain(c.subject(), c.check(c.text("resource"))));
       case "token" -> remit.token();
       case "resource" -> Names.path(c.list("names").toArray());
       case "scoped_name" -> Names.scoped(c.text("name"), c.text("scope"));

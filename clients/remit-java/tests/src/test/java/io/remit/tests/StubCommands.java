@@ -51,13 +51,18 @@ record StubCommands(Channel channel, Command c) {
       case "describe_resources" -> Lists.partition(c.<String>list("resources"), 100).stream()
           .map(some -> access.describeResources(DescribeResourcesRequest.newBuilder().addAllResourceUris(some).build()))
           .flatMap(response -> response.getResourcesList().stream())
-          .map(r -> List.of(r.getResourceUri(), r.getDisplayName(), r.getParentUrisList(), r.getClosed()));
+          .map(r -> Stream.<Object>concat(Stream.of(r.getResourceUri(), r.getDisplayName(), r.getParentUrisList(), r.getClosed()),
+              r.getLimitedLinksList().stream().map(LinkLines::of)).toList());
       case "describe_principals" -> Lists.partition(c.<String>list("names"), 500).stream()
           .map(some -> access.describePrincipals(DescribePrincipalsRequest.newBuilder().addAllPrincipalIds(some).build()))
           .flatMap(response -> response.getPrincipalsList().stream())
           .map(p -> List.of(p.getPrincipalId(), p.getDisplayName()));
       case "linked_children" -> pages(access::listLinks, c.into(ListLinksRequest.newBuilder()).setChildren(true).build())
           .flatMap(page -> page.getLinksList().stream()).map(Link::getResourceUri);
+      case "links_from", "links_to" ->
+          pages(access::listLinks, c.into(ListLinksRequest.newBuilder()).setChildren(c.text("op").equals("links_to")).build())
+              .flatMap(page -> Stream.concat(page.getLinksList().stream(), page.getLimitedLinksList().stream()))
+              .sorted(LinkLines.ORDER).map(LinkLines::of);
       case "stop_on_resource" -> access.stopOnResource(c.each("changes").get(0).change("stop_on_resource").getStopOnResource())
           .getRemainingList().stream().map(left -> List.of(left.getResourceUri(), left.getPermissionsList()));
       case "resource_stops" -> pages(access::listResourceStops, c.into(ListResourceStopsRequest.newBuilder()).build())
@@ -118,6 +123,6 @@ record StubCommands(Channel channel, Command c) {
   private static Stream<String> lines(List<TenantEvent> events) {
     return events.stream().flatMap(e -> e.getChangesList().stream().map(c -> String.join("|", e.getTenant(), e.getOnBehalfOf(),
         c.getAction().name(), c.getType().name(), c.getPrincipalId(), c.getRecord().getName(), c.getResourceUri(),
-        c.getRecord().getParentUri())));
+        c.getRecord().getParentUri()) + LinkLines.limitsOf(c)));
   }
 }
