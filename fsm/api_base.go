@@ -37,6 +37,8 @@ const (
 	MinLevel = base.MinLevel
 	// LevelOfRepairs is the level from which a restore places its own hold, and a release waits for the repair.
 	LevelOfRepairs = base.LevelOfRepairs
+	// LevelOfLimitedLinks is the level from which links can have limits and expire.
+	LevelOfLimitedLinks = base.LevelOfLimitedLinks
 	// MaxLevel is the highest level that this version supports.
 	MaxLevel                = base.MaxLevel
 	MaxNameBytes            = base.MaxNameBytes

@@ -99,6 +99,8 @@ var routes = map[string]struct{ verb, path string }{
 	"DescribeResources":    {"POST", "/resource-descriptions"},
 	"LinkResource":         {"POST", "/resources/link"},
 	"UnlinkResource":       {"POST", "/resources/unlink"},
+	"PutLink":              {"POST", "/resources/put-link"},
+	"DeleteLink":           {"POST", "/resources/delete-link"},
 	"DescribePrincipals":   {"POST", "/principal-descriptions"},
 	"ParseConditions":      {"POST", "/parsed-conditions"},
 	"GetResourceTypes":     {"GET", "/resource-types"},

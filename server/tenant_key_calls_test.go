@@ -252,6 +252,12 @@ var tenantCalls = map[string][]tenantCall{
 		own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/docs", "previousParentUri": "{ws}/f/1"`, `"changed":true`),
 		probe(`"resourceUri": "/ws/1/a", "parentUri": "{ws}/f/1"`), probe(`"resourceUri": "{ws}/f/1", "parentUri": "/ws/1/a"`),
 	},
+	"ChangesService/PutLink": {
+		own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/docs", "upTo": "viewer", "previous": {"parentUri": "{ws}/f/1"}`, `"changed":true`),
+		probe(`"resourceUri": "/ws/1/a", "parentUri": "{ws}/f/1", "holdersOf": "read"`),
+		probe(`"resourceUri": "{ws}/f/1", "parentUri": "/ws/1/a", "upTo": "viewer"`),
+	},
+	"ChangesService/DeleteLink":     {own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/f/1"`, `"changed":true`)},
 	"ChangesService/UnlinkResource": {own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/f/1"`, `"changed":true`)},
 	"ChangesService/SetDisplayName": {own(`"resourceUri": "{ws}/f/2", "displayName": "New"`, `"changed":true`)},
 	"ChangesService/GetCursor":      denied(`"name": "outbox"`),

@@ -144,6 +144,7 @@ func (w *world) eachChange() []proto.Message {
 		&changesv1.RemoveResourceRequest{ResourceUri: "/a"},
 		&changesv1.CloseResourceRequest{ResourceUri: "/bills"}, &changesv1.OpenResourceRequest{ResourceUri: "/bills"},
 		&changesv1.LinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"}, &changesv1.UnlinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"},
+		&changesv1.PutLinkRequest{ResourceUri: "/f/1", ParentUri: "/f/2"}, &changesv1.DeleteLinkRequest{ResourceUri: "/f/1", ParentUri: "/f/2"},
 		&changesv1.SetDisplayNameRequest{ResourceUri: "/f/1", DisplayName: "Salaries"},
 		&changesv1.SetPrincipalNameRequest{PrincipalId: "anna", DisplayName: "Anna"},
 		&accessv1.SetResourceTypesRequest{

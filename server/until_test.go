@@ -148,6 +148,8 @@ func TestWhatCanEnd(t *testing.T) {
 		"invalidate_key":    invalidateRequest(w.org(), project, w.fill.Replace("{ci}")),
 		"create_actor_key":  &organisationv1.CreateActorKeyRequest{ActorId: "agent:a", Name: "acts"},
 		"create_backup_key": &organisationv1.CreateBackupKeyRequest{Name: "backup"},
+		"put_link":          &changesv1.PutLinkRequest{ResourceUri: "/f/1", ParentUri: "/f/3"},
+		"delete_link":       &changesv1.DeleteLinkRequest{ResourceUri: "/f/1", ParentUri: "/f/3"},
 	}
 	deleted := w.permission("deleted")
 	w.apply(changeWith(&permissionsv1.DeletePermissionRequest{Name: "deleted"}))
@@ -184,7 +186,7 @@ func TestWhatCanEnd(t *testing.T) {
 				answer = key.GetApiKey()
 			}
 			until, ok := answer.(interface{ GetUntil() *timestamppb.Timestamp })
-			if !ok || until.GetUntil().AsTime().Year() != 2031 {
+			if f.Name() != "delete_link" && (!ok || until.GetUntil().AsTime().Year() != 2031) { // whose response has no expiry
 				t.Errorf("%s is answered as %v", f.Name(), answer)
 			}
 			continue

@@ -105,11 +105,16 @@ type record struct {
 	RateLimits    *rateLimits    `json:"rate_limits,omitempty"`
 	Conditions    []string       `json:"conditions,omitempty"`  // of a role
 	Actor         string         `json:"actor,omitempty"`       // who acts with a key
-	Until         string         `json:"until,omitempty"`       // when a grant, a membership or a key ends by itself
+	Until         string         `json:"until,omitempty"`       // when a grant, a membership, a link or a key ends by itself
 	Parent        string         `json:"parent,omitempty"`      // of a link
 	Backup        bool           `json:"backup,omitempty"`      // of a key
 	Like          string         `json:"like,omitempty"`        // what a permission was split from
 	OccurredAt    string         `json:"occurred_at,omitempty"` // when something happened to a node
+	// These are the limits of a link. A deleted role has only its ID.
+	HoldersOf   string `json:"holders_of,omitempty"`
+	HoldersOfID string `json:"holders_of_id,omitempty"`
+	UpTo        string `json:"up_to,omitempty"`
+	UpToID      string `json:"up_to_id,omitempty"`
 	// These are the rules of a permission. A requirement is the required permission's name, followed by " on " and its pattern if it has one.
 	Requirements []string `json:"requirements,omitempty"`
 	Reserved     bool     `json:"reserved,omitempty"`
@@ -198,6 +203,7 @@ func recordOf(r *historyv1.Record) record {
 		Name: r.GetName(), Description: r.GetDescription(), Sensitive: r.GetSensitive(),
 		Conditions: r.GetConditions(), Actor: r.GetActorId(), Parent: r.GetParentUri(), Reserved: r.GetReserved(), Backup: r.GetBackup(),
 		Like: r.GetLike().GetName(), TenantGrantable: r.GetTenantGrantable(),
+		HoldersOf: r.GetHoldersOf().GetName(), HoldersOfID: r.GetHoldersOf().GetId(), UpTo: r.GetUpTo().GetName(), UpToID: r.GetUpTo().GetId(),
 	}
 	for _, required := range r.GetRequirements() {
 		text := required.GetName()

@@ -20,6 +20,9 @@ const maxParents, maxBatchParents = 1000, 20_000
 
 var tooManyParents = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE", "%s has more than %s parents: send fewer, or store them as links", "", "limit")
 
+var parentLimited = reason.New(codes.InvalidArgument, "INVALID_LINK",
+	"%s has holders_of, up_to or until, which only a stored link can have: store it with PutLink instead", "")
+
 // resource reads the resource that a request is about.
 func (r *reader) resource(value json.RawMessage, templates Templates) (uri string, parents []*permissionsv1.Link) {
 	resource := r.object(value, "resource")
@@ -42,7 +45,12 @@ func (r *reader) parents(resource object, templates Templates) (links []*permiss
 		}
 		link, at := &permissionsv1.Link{}, fmt.Sprintf("%s[%d]", path, i)
 		var edge object
-		if json.Unmarshal(element, &edge) == nil && (edge["resource"] != nil || edge["parent"] != nil) {
+		isObject := json.Unmarshal(element, &edge) == nil
+		if edge["holders_of"] != nil || edge["up_to"] != nil || edge["until"] != nil { // ignoring them would give more access
+			r.err = cmp.Or(r.err, parentLimited.With(at))
+			break
+		}
+		if isObject && (edge["resource"] != nil || edge["parent"] != nil) {
 			link.ResourceUri = r.linkEnd(edge["resource"], at+".resource", templates)
 			element, at = edge["parent"], at+".parent"
 		}

@@ -64,11 +64,15 @@ func (a *WatchedAncestors) areStale(f *Filter, state *fsm.State, budget *fsm.Bud
 	}
 	q := fsm.NewHistoryQuery(f.Organisation.ID)
 	q.Both(addAncestors(q.New().Near(f.Resource), a.byProject), q.New().Unscoped(fsm.TypeLink))
+	q.Both(addAncestors(q.New().Near(f.Resource), a.byProject), q.New().Scoped(fsm.TypeRole)).Unscoped(fsm.TypeRole)
 	entries, complete := state.SearchAfter(q, a.at.Epoch, a.at.Revision, budget)
 	if !complete {
 		return true
 	}
-	leadsOut := func(c fsm.Change) bool { return c.Type == fsm.TypeLink && !a.isInside(c.Project, c.Parent) }
+	leadsOut := func(c fsm.Change) bool {
+		mayRestoreLinks := c.Type == fsm.TypeRole && c.Action == fsm.Created // undeleting a role brings back the links that it limits
+		return mayRestoreLinks || c.Type == fsm.TypeLink && !a.isInside(c.Project, c.Parent)
+	}
 	read := 0
 	for stored := range entries {
 		if read++; read > maxLinkEntries || !budget.Spend(stored.Bytes()/entryStepBytes) || slices.ContainsFunc(stored.Read().Changes, leadsOut) {
@@ -78,7 +82,7 @@ func (a *WatchedAncestors) areStale(f *Filter, state *fsm.State, budget *fsm.Bud
 	return false
 }
 
-// find adds the ancestors in one project. It ignores closed resources, so that only changes of links make the result stale.
+// find adds the ancestors in one project. It ignores closed resources and limits, so that few changes make the result stale.
 func (a *WatchedAncestors) find(p *fsm.Project) {
 	found := map[string]bool{}
 	var queue []string

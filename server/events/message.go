@@ -67,6 +67,8 @@ var calls = map[fsm.Kind]string{
 	fsm.KindCloseResource:       "CloseResource",
 	fsm.KindLinkResource:        "LinkResource",
 	fsm.KindUnlinkResource:      "UnlinkResource",
+	fsm.KindPutLink:             "PutLink",
+	fsm.KindDeleteLink:          "DeleteLink",
 	fsm.KindSetDisplayName:      "SetDisplayName",
 	fsm.KindSetPrincipalName:    "SetPrincipalName",
 	fsm.KindSetResourceTypes:    "SetResourceTypes",
@@ -162,7 +164,23 @@ func changeMessage(c *fsm.Change) *historyv1.Change {
 		Escalation: c.Escalation, ComesBack: c.Action == fsm.Deleted && c.KeepsGroup(),
 	}
 	m.PrincipalId, m.Everyone = convert.Named(c.Grant.Principal)
+	if c.IsLimitedLink() {
+		asLimitedLink(m)
+	}
 	return m
+}
+
+// asLimitedLink gives the change of a link its own type, and moves the limits into the record. A client that does not know limits then
+// sees neither a plain link, nor permissions and roles that look granted.
+func asLimitedLink(m *historyv1.Change) {
+	m.Type = historyv1.RecordType_LIMITED_LINK
+	if len(m.Permissions) > 0 {
+		m.Record.HoldersOf = m.Permissions[0]
+	}
+	if len(m.Roles) > 0 {
+		m.Record.UpTo = m.Roles[0]
+	}
+	m.Permissions, m.Roles = nil, nil
 }
 
 var causeTypes = map[fsm.CauseKind]historyv1.CauseType{

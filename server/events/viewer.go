@@ -73,11 +73,14 @@ func (v *Viewer) Shows(e *fsm.Entry, byCaller bool) func(*fsm.Change) bool {
 	}
 }
 
-// change also says whether what was deleted can come back.
+// change also says whether what was deleted can come back. It omits the name of another tenant's role from the link that it limits.
 func (v *Viewer) change(e *fsm.Entry, c *fsm.Change) *historyv1.Change {
 	m := changeMessage(c)
 	if p, ok := v.Organisation.Project(c.ProjectName); ok && c.Action == fsm.Deleted && p.ID == c.Project {
 		m.ComesBack = m.ComesBack || p.Keeps(c.ID, e.Epoch, e.Revision)
+	}
+	if role := m.Record.GetUpTo(); role != nil && v.isForeignRole(c, role.Name) {
+		role.Name = ""
 	}
 	return m
 }

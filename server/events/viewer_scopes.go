@@ -25,6 +25,13 @@ func (v *Viewer) scopeOf(c *fsm.Change) string {
 	return scope
 }
 
+// isForeignRole reports whether the role of a link is scoped, and the viewer sees the link only because of its parent.
+func (v *Viewer) isForeignRole(c *fsm.Change, name string) bool {
+	_, scope := index.SplitScopedName(name)
+	_, usesScopes := v.usingScopes(c)
+	return usesScopes && scope != "" && !v.audits(c) && !v.readsResource(c) && !v.holdsOn(auditRight, c, c.Grant.URI)
+}
+
 // holdsOn reports whether the viewer has an admin permission on the organisation or, if the project of a change uses scopes, on a resource.
 func (v *Viewer) holdsOn(permission string, c *fsm.Change, uri string) bool {
 	if p, ok := v.usingScopes(c); ok && uri != "" {

@@ -21,6 +21,11 @@ func LinkRows(all *changesv1.Definitions) (rows []*changesv1.Row) {
 	for _, link := range all.GetLinks() {
 		rows = append(rows, &changesv1.Row{ResourceUri: link.ResourceUri, ParentUri: &link.ParentUri})
 	}
+	for _, link := range all.GetLimitedLinks() {
+		rows = append(rows, &changesv1.Row{
+			ResourceUri: link.ResourceUri, LimitedParentUri: &link.ParentUri, HoldersOf: link.HoldersOf, UpTo: link.UpTo, Until: link.Until,
+		})
+	}
 	for _, r := range all.GetDisplayNames() {
 		rows = append(rows, &changesv1.Row{ResourceUri: r.ResourceUri, DisplayName: &r.DisplayName})
 	}
@@ -29,14 +34,18 @@ func LinkRows(all *changesv1.Definitions) (rows []*changesv1.Row) {
 
 // Of returns a row as lines.
 func Of(row *changesv1.Row) (all []*changesv1.Line) {
+	if row.GetLimitedParentUri() != "" {
+		return []*changesv1.Line{{
+			Resource: row.ResourceUri, LimitedParent: row.LimitedParentUri, HoldersOf: row.HoldersOf, UpTo: row.UpTo, Until: untilOf(row),
+		}}
+	}
 	if row.GetParentUri() != "" || row.GetDisplayName() != "" {
 		return []*changesv1.Line{{Principal: row.PrincipalId, Resource: row.ResourceUri, Parent: row.ParentUri, DisplayName: row.DisplayName}}
 	}
 	add := func(role, permission string) {
 		line := &changesv1.Line{Principal: row.PrincipalId, Everyone: row.Everyone, Role: role, Permission: permission, Resource: row.ResourceUri, Group: row.Group}
-		if line.StoppedOn = row.StoppedOn; row.Until != nil {
-			line.Until = row.Until.AsTime().Format(time.RFC3339Nano)
-		}
+		line.StoppedOn = row.StoppedOn
+		line.Until = untilOf(row)
 		all = append(all, line)
 	}
 	if row.Group != "" || row.GetStoppedOn() != "" && len(row.Permissions) == 0 {
@@ -51,10 +60,19 @@ func Of(row *changesv1.Row) (all []*changesv1.Line) {
 	return all
 }
 
+// untilOf returns the expiry of a row as a line has it.
+func untilOf(row *changesv1.Row) string {
+	if row.Until == nil {
+		return ""
+	}
+	return row.Until.AsTime().Format(time.RFC3339Nano)
+}
+
 // Row returns a line as a row.
 func Row(line *changesv1.Line, now time.Time) (*changesv1.Row, error) {
 	row := &changesv1.Row{PrincipalId: line.Principal, Everyone: line.Everyone, ResourceUri: line.Resource, Group: line.Group}
 	row.ParentUri, row.DisplayName, row.StoppedOn = line.Parent, line.DisplayName, line.StoppedOn
+	row.LimitedParentUri, row.HoldersOf, row.UpTo = line.LimitedParent, line.HoldersOf, line.UpTo
 	if line.Role != "" {
 		row.Roles = []string{line.Role}
 	}

@@ -24,7 +24,7 @@ type definition struct {
 	group      *accessv1.CreateGroupRequest
 	scope      string // of the role or the group
 	closed     string
-	link       fsm.Link
+	link       *permissionsv1.Link
 	named      fsm.NamedResource
 	person     fsm.NamedPrincipal
 	types      *accessv1.SetResourceTypesRequest
@@ -33,7 +33,7 @@ type definition struct {
 func (d definition) weigh() int {
 	role := &changesv1.ConditionalRole{Role: d.role, Conditions: d.conditions}
 	return proto.Size(d.permission) + proto.Size(d.rules) + proto.Size(role) + proto.Size(d.group) + len(d.scope) + len(d.closed) +
-		len(d.link.Child) + len(d.link.Parent) + len(d.named.URI) + len(d.named.Name) + len(d.person.Principal) + len(d.person.Name) + proto.Size(d.types)
+		proto.Size(d.link) + len(d.named.URI) + len(d.named.Name) + len(d.person.Principal) + len(d.person.Name) + proto.Size(d.types)
 }
 
 // Defines returns the name of the permission, role or group that it is. The other results are empty.
@@ -60,8 +60,10 @@ func (d definition) AddTo(all *changesv1.Definitions) {
 		all.Groups = append(all.Groups, d.group)
 	case d.closed != "":
 		all.ClosedResources = append(all.ClosedResources, d.closed)
-	case d.link.Child != "":
-		all.Links = append(all.Links, &permissionsv1.Link{ResourceUri: d.link.Child, ParentUri: d.link.Parent})
+	case convert.IsLimited(d.link):
+		all.LimitedLinks = append(all.LimitedLinks, d.link)
+	case d.link != nil:
+		all.Links = append(all.Links, d.link)
 	case d.named.URI != "":
 		all.DisplayNames = append(all.DisplayNames, &changesv1.NamedResource{ResourceUri: d.named.URI, DisplayName: d.named.Name})
 	case d.person.Principal != "":

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/internal/convert"
 )
 
 // Links yields only the links whose child is on or below a resource, and then the display names there, starting behind a place.
@@ -19,9 +20,9 @@ func HasLinks(p *fsm.Project, below string) bool {
 
 func links(p *fsm.Project, below, place string, yield func(Exported) bool) bool {
 	if after, isDone := behind(place, linkKind); !isDone {
-		child, parent, _ := strings.Cut(after, "\n")
-		for link := range p.LinksFrom(below, fsm.Link{Child: child, Parent: parent}) {
-			if !yield(Exported{on: linkKind + link.Child + "\n" + link.Parent, definition: definition{link: link}}) {
+		v := convert.View{Project: p} // who may export a child may see the roles that are scoped above it
+		for link := range p.LinksFrom(below, convert.LinkAt(after)) {
+			if !yield(Exported{on: linkKind + convert.LinkPlace(link), definition: definition{link: v.LinkMessage(link)}}) {
 				return false
 			}
 		}

@@ -69,6 +69,7 @@ var DenialReasons = map[fsm.DenialReason]accessv1.DenialReason{
 
 	fsm.DeniedStoppedOnResource: accessv1.DenialReason_STOPPED_ON_RESOURCE,
 	fsm.DeniedRequirementNotMet: accessv1.DenialReason_REQUIREMENT_NOT_MET,
+	fsm.LinkLimited:             accessv1.DenialReason_LINK_LIMITED,
 }
 
 // StopMessages describes the parts of a stop on a resource: that of all permissions, and the limited one.

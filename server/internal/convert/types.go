@@ -12,6 +12,11 @@ import (
 
 // Schema validates resource types.
 func Schema(m *accessv1.ResourceTypes) (*fsm.Schema, error) {
+	for _, t := range m.GetTypes() {
+		if err := RequireNoLimits(t.GetParents()); err != nil {
+			return nil, err
+		}
+	}
 	d := fsm.TypeDeclarations{RequestValues: map[string]fsm.ColumnKind{}}
 	for name, kind := range m.GetRequestValues() {
 		d.RequestValues[name] = fsm.ColumnKind(kind)

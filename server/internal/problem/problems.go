@@ -114,6 +114,12 @@ var (
 	RowUnclear  = reason.New(codes.InvalidArgument, "INVALID_ROW",
 		"a row must have either a resource with permissions and roles, or a principal with a group or a display name, "+
 			"or only a resource with a parent or display name")
+	LimitedLinkRowUnclear = reason.New(codes.InvalidArgument, "INVALID_ROW",
+		"a row for a limited link must have only a resource, a limited parent, and at least one of holders_of, up_to and until")
+	LimitEmpty = reason.New(codes.InvalidArgument, "INVALID_LINK",
+		"%s is empty: give it a value, or omit the field for a link without that limit", "field")
+	ParentLimited = reason.New(codes.InvalidArgument, "INVALID_LINK",
+		"the parent %q has holders_of, up_to or until, which only a stored link can have: store it with PutLink instead", "parent")
 	StopRowUnclear = reason.New(codes.InvalidArgument, "INVALID_ROW",
 		"a row with stopped_on can otherwise have only a principal or everyone, and optionally permissions")
 	RulesNotExported = reason.New(codes.FailedPrecondition, "RESTRICTIONS_NOT_EXPORTED",

@@ -120,6 +120,18 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"move a resource to another parent", fsm.Unlinked, loses, annaInherits,
 				&fsm.LinkResource{Scope: production, URI: "/docs/1", Parent: "/archive", Previous: new("/folders/1")}, exceptions{moves: linkedPath}},
 			{"remove a parent", fsm.Unlinked, loses, annaInherits, &fsm.RemoveResource{Scope: production, URI: "/folders/1"}, nil},
+			{"link a resource for the holders of a pass", fsm.Linked, gains, commands{grant("anna", "/folders"), grantPass},
+				putLink(write, fsm.ID{}), exceptions{moves: linkedPath}},
+			{"link a resource up to a role", fsm.Linked, gains, commands{grant("anna", "/folders")}, shareDoc, exceptions{moves: linkedPath}},
+			{"link a resource with an expiry", fsm.Linked, gains, commands{grant("anna", "/folders")},
+				expiring{putLink(fsm.ID{}, fsm.ID{}), future}, exceptions{moves: linkedPath}},
+			{"limit a link", fsm.Unlinked, loses, annaInherits, &fsm.PutLink{
+				Scope: production, URI: "/docs/1", Parent: "/folders/1", Pass: write, Role: reader, Previous: &fsm.PreviousLink{Parent: "/folders/1"},
+			}, exceptions{moves: linkedPath}},
+			{"delete a limited link", fsm.Unlinked, loses, commands{grant("anna", "/folders"), shareDoc}, unshareDoc, nil},
+			{"set the expiry of a link", fsm.Updated, same, commands{grant("anna", "/folders"), shareDoc}, expiring{unshareDoc, future}, nil},
+			{"expire a link", fsm.Unlinked, loses, commands{grant("anna", "/folders"), expiring{shareDoc, past}}, expire,
+				exceptions{undo: "it would expire again"}},
 		},
 	},
 	fsm.TypeDisplayName: {
@@ -386,6 +398,9 @@ var (
 	closeDoc     = &fsm.CloseResource{Scope: production, URI: "/docs/1"}
 	linkDoc      = &fsm.LinkResource{Scope: production, URI: "/docs/1", Parent: "/folders/1"}
 	annaInherits = commands{grant("anna", "/folders"), linkDoc}
+	shareDoc     = putLink(fsm.ID{}, reader)
+	unshareDoc   = &fsm.DeleteLink{Scope: production, URI: "/docs/1", Parent: "/folders/1", Role: reader}
+	grantPass    = &fsm.PutGrant{Scope: production, Principal: "anna", URI: "/docs/1", Permissions: ids(write)}
 	nameDoc      = &fsm.SetDisplayName{Scope: production, URI: "/docs/1", Name: "Salaries"}
 	nameAnna     = &fsm.SetPrincipalName{Scope: production, Principal: "anna", Name: "Anna Berg"}
 	declareDoc   = &fsm.SetResourceTypes{Scope: production, Types: new(`{"types":[{"name":"doc","path":"/docs/{id:int}"}]}`)}
@@ -409,6 +424,10 @@ var (
 	restoreOnHold = commands{&fsm.HoldCluster{}, beginRestore, restoreChunk, commitRestore}
 	confirmRepair = &fsm.ConfirmRepair{Organisation: organisation, Epoch: commitRestore.Epoch, LostEpoch: fsm.ID{0xe1}}
 )
+
+func putLink(pass, role fsm.ID) *fsm.PutLink {
+	return &fsm.PutLink{Scope: production, URI: "/docs/1", Parent: "/folders/1", Pass: pass, Role: role}
+}
 
 // besideMapping has a mapping place a restriction of anna's access, and then an operator.
 func besideMapping(place fsm.Body, principal, uri string) commands {

@@ -38,7 +38,7 @@ var tenantFields = map[protoreflect.Name]struct{ shown, withheld []protoreflect.
 		[]protoreflect.Name{"project_name", "comes_back"},
 	},
 	"Record": {
-		[]protoreflect.Name{"name", "description", "until", "conditions", "parent_uri"},
+		[]protoreflect.Name{"name", "description", "until", "conditions", "parent_uri", "holders_of", "up_to"},
 		[]protoreflect.Name{
 			"sensitive", "quotas", "history_limits", "rate_limits", "review", "actor_id", "requirements", "reserved", "resource_types",
 			"enforced", "backup", "like", "occurred_at", "tenant_grantable",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/fsm"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 )
 
@@ -58,6 +59,17 @@ func adminGrant(organisation fsm.ID, g fsm.Grant) string {
 	return text
 }
 
+// limitsOf returns a step of a chain for each limit of a link.
+func limitsOf(link *permissionsv1.Link) (steps []string) {
+	if link.HoldersOf != nil {
+		steps = append(steps, "(for holders of "+*link.HoldersOf+")")
+	}
+	if link.UpTo != nil {
+		steps = append(steps, "(up to role "+name(*link.UpTo)+")")
+	}
+	return steps
+}
+
 // chain names links as " via /a -> /b -> /c", without those that the caller may not see.
 func (s *survey) chain(links []fsm.Link) string {
 	if len(links) == 0 {
@@ -69,7 +81,9 @@ func (s *survey) chain(links []fsm.Link) string {
 		if link.GetParentUri() == "" {
 			names = append(names, "(hidden)")
 		} else {
-			names = append(names, name(link.GetResourceUri()), name(link.GetParentUri()))
+			names = append(names, name(link.GetResourceUri()))
+			names = append(names, limitsOf(link)...)
+			names = append(names, name(link.GetParentUri()))
 		}
 	}
 	if isCut {

@@ -168,6 +168,8 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 	s.handle("POST /resources/open", unary(client.OpenResource))
 	s.handle("POST /resources/link", unary(client.LinkResource))
 	s.handle("POST /resources/unlink", unary(client.UnlinkResource))
+	s.handle("POST /resources/put-link", withEnd(conn, client.PutLink, "put_link"))
+	s.handle("POST /resources/delete-link", withEnd(conn, client.DeleteLink, "delete_link"))
 	s.handle("POST /resources/display-name", unary(client.SetDisplayName))
 	s.handle("POST /principal-names", unary(client.SetPrincipalName))
 	s.handle("GET /cursor", unary(client.GetCursor))

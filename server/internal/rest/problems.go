@@ -54,8 +54,10 @@ var (
 
 // Bodies that are JSON, but not of the form that a call takes.
 var (
-	fieldUnknown    = reason.New(codes.InvalidArgument, "INVALID_BODY", "unknown field %q: the valid fields are %s", "field", "")
-	fieldWrong      = reason.New(codes.InvalidArgument, "INVALID_BODY", "invalid %s: expected %s, got %s", "field", "", "")
+	fieldUnknown = reason.New(codes.InvalidArgument, "INVALID_BODY", "unknown field %q: the valid fields are %s", "field", "")
+	fieldWrong   = reason.New(codes.InvalidArgument, "INVALID_BODY", "invalid %s: expected %s, got %s", "field", "", "")
+	limitNull    = reason.New(codes.InvalidArgument, "INVALID_LINK",
+		"%s is null: give it a value, or omit the field for a link without that limit", "field")
 	notInPagination = reason.New(codes.InvalidArgument, "INVALID_BODY",
 		`%s belongs in pagination: {"pagination": {"%s": …}}`, "field", "")
 )

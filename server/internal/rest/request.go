@@ -293,6 +293,20 @@ func parseBody(body []byte, m proto.Message) error {
 		message := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0")
 		return bodyWrong.With(httpapi.Shorten(message, 512))
 	}
+	return requireNoNullLimit(body)
+}
+
+// nullLimit finds a limit of a link that is null. It cannot match inside a string, where quotes are escaped.
+var nullLimit = regexp.MustCompile(`"(holders_of|holdersOf|up_to|upTo)"\s*:\s*null`)
+
+// requireNoNullLimit makes an exception to the rule that null is an omitted field: a variable without a value must not lift a limit.
+func requireNoNullLimit(body []byte) error {
+	if !bytes.Contains(body, []byte("null")) {
+		return nil
+	}
+	if found := nullLimit.FindSubmatch(body); found != nil {
+		return limitNull.With(string(found[1]))
+	}
 	return nil
 }
 

@@ -155,7 +155,7 @@ func onlyRestricts(command fsm.Body) bool {
 		return len(c.Added) == 0
 	case *fsm.Transaction:
 		return !slices.ContainsFunc(c.Parts, func(part *fsm.Command) bool { return !onlyRestricts(part.Body) })
-	case *fsm.Revoke, *fsm.RevokeAll, *fsm.RemoveMembers, *fsm.UnlinkResource, *fsm.RemovePrincipal, *fsm.RemovePrincipalFrom,
+	case *fsm.Revoke, *fsm.RevokeAll, *fsm.RemoveMembers, *fsm.UnlinkResource, *fsm.DeleteLink, *fsm.RemovePrincipal, *fsm.RemovePrincipalFrom,
 		*fsm.RemoveResource, *fsm.DeleteGroup, *fsm.DeleteRole, *fsm.DeletePushed, *fsm.InvalidateKey, *fsm.Require, *fsm.SetCursor:
 		return true
 	}

@@ -81,7 +81,8 @@ func ActorAndValues(who fsm.Subject) (text string) {
 		text = fmt.Sprintf("\n%q %q", who.Actor, who.Values) // in the order of their names
 	}
 	if who.Parents != nil {
-		links := slices.Clone(who.Parents.All())
+		type ends struct{ Child, Parent string } // which is all that the parent of a request has
+		links := convert.All(who.Parents.All(), func(l fsm.Link) ends { return ends{l.Child, l.Parent} })
 		for i := len(links) - 1; i > 0; i-- {
 			if links[i].Child == links[i-1].Child { // a long path with many parents would take far more memory than the request
 				links[i].Child = ""

@@ -15,6 +15,11 @@ func allowed(m *historyv1.Change, tenant string) *historyv1.Change {
 		Roles: allowedNames(m.Roles), RemovedRoles: allowedNames(m.RemovedRoles),
 		Escalation: m.Escalation, Cause: allowedCause(m.Cause, tenant),
 	}
+	if c.Record != nil {
+		isChildInside := c.ResourceUri != ""
+		c.Record.HoldersOf = allowedLimit(m.Record.HoldersOf, isChildInside)
+		c.Record.UpTo = allowedLimit(m.Record.UpTo, isChildInside)
+	}
 	if fsm.IsKeyPrincipal(c.PrincipalId) {
 		c.PrincipalId = "key:"
 	}
@@ -33,6 +38,17 @@ func allowedRecord(r *historyv1.Record, tenant string) *historyv1.Record {
 		c.ParentUri = new(inside(*r.ParentUri, tenant))
 	}
 	return c
+}
+
+// allowedLimit leaves a limit of a link empty if the child is another tenant's, whose own role it can name.
+func allowedLimit(r *historyv1.NamedRecord, isChildInside bool) *historyv1.NamedRecord {
+	switch {
+	case r == nil:
+		return nil
+	case !isChildInside:
+		return &historyv1.NamedRecord{}
+	}
+	return &historyv1.NamedRecord{Id: r.Id, Name: r.Name}
 }
 
 // allowedNames leaves out deleted roles and permissions, which have no name, and which a deleted group keeps only for an undo.

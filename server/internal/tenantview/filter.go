@@ -29,12 +29,14 @@ func (f *Filter) matches(c *historyv1.Change) bool {
 	return c.Action == historyv1.Action_RESTORED ||
 		(f.Principal == "" || f.Principal == c.PrincipalId || ofGroup && f.Principal == name) &&
 			(f.Resource == "" || isBelow(c.ResourceUri) || isBelow(c.Record.GetParentUri()) || isBelow(scope)) &&
-			(f.Role == "" || names(f.Role, c.Roles, c.RemovedRoles) || isRole && (f.Role == c.Id || f.Role == name || f.Role == c.Before.GetName())) &&
-			(f.Permission == "" || names(f.Permission, c.Permissions, c.RemovedPermissions)) &&
+			(f.Role == "" || names(f.Role, c.Record.GetUpTo(), c.Roles, c.RemovedRoles) ||
+				isRole && (f.Role == c.Id || f.Role == name || f.Role == c.Before.GetName())) &&
+			(f.Permission == "" || names(f.Permission, c.Record.GetHoldersOf(), c.Permissions, c.RemovedPermissions)) &&
 			(!f.Escalations || c.Escalation)
 }
 
-func names(idOrName string, added, removed []*historyv1.NamedRecord) bool {
-	is := func(r *historyv1.NamedRecord) bool { return r.Id == idOrName || r.Name == idOrName }
-	return slices.ContainsFunc(added, is) || slices.ContainsFunc(removed, is)
+// names reports whether a role or permission is the limit of a link, which may be nil, or among those that a change adds or removes.
+func names(idOrName string, limit *historyv1.NamedRecord, added, removed []*historyv1.NamedRecord) bool {
+	is := func(r *historyv1.NamedRecord) bool { return r.GetId() == idOrName || r.GetName() == idOrName }
+	return is(limit) || slices.ContainsFunc(added, is) || slices.ContainsFunc(removed, is)
 }

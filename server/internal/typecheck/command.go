@@ -45,13 +45,9 @@ func checkOf(body fsm.Body) (fsm.Scope, func(*fsm.Project) *fsm.TypeError) {
 			return first(c.Grants, func(g fsm.GrantChange) *fsm.TypeError { return unless(c.Rights[g.Rights].Revoked, checkPath(p, g.URI)) })
 		}
 	case *fsm.LinkResource:
-		return c.Scope, func(p *fsm.Project) *fsm.TypeError {
-			link, err := fsm.ParseLink(c.URI, c.Parent)
-			if err != nil {
-				return nil
-			}
-			return p.Schema().CheckLinks(link)
-		}
+		return c.Scope, func(p *fsm.Project) *fsm.TypeError { return checkLink(p, c.URI, c.Parent) }
+	case *fsm.PutLink:
+		return c.Scope, func(p *fsm.Project) *fsm.TypeError { return checkLink(p, c.URI, c.Parent) }
 	case *fsm.MoveResource:
 		return c.Scope, func(p *fsm.Project) *fsm.TypeError { return checkPath(p, c.To) }
 	case *fsm.SetDisplayName:
@@ -105,6 +101,14 @@ func checkPath(p *fsm.Project, text string) *fsm.TypeError {
 		return nil
 	}
 	return p.Schema().CheckPath(pattern)
+}
+
+func checkLink(p *fsm.Project, child, parent string) *fsm.TypeError {
+	link, err := fsm.ParseLink(child, parent)
+	if err != nil {
+		return nil
+	}
+	return p.Schema().CheckLinks(link)
 }
 
 func checkScope(p *fsm.Project, name string) *fsm.TypeError {

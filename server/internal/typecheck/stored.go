@@ -48,13 +48,23 @@ var scans = []struct {
 			return yield(stop.URI+"\n"+stop.Principal, stop.Principal, s.CheckPath(stop.URI))
 		})
 	}},
-	{historyv1.RecordType_LINK, func(p *fsm.Project, s *fsm.Schema, child, parent string, yield func(string, string, *fsm.TypeError) bool) {
-		p.LinksFrom("/", fsm.Link{Child: child, Parent: parent})(func(l fsm.Link) bool { return yield(l.Child+"\n"+l.Parent, "", s.CheckLinks(l)) })
-	}},
+	{historyv1.RecordType_LINK, scanLinks},
 	{historyv1.RecordType_DISPLAY_NAME, func(p *fsm.Project, s *fsm.Schema, after, _ string, yield func(string, string, *fsm.TypeError) bool) {
 		p.NamedResources("/", after)(func(r fsm.NamedResource) bool { return yield(r.URI, "", s.CheckPath(r.URI)) })
 	}},
 	{historyv1.RecordType_GRANT, scanGrants},
+}
+
+// scanLinks yields all links between two resources as one, since types say nothing about limits.
+func scanLinks(p *fsm.Project, s *fsm.Schema, child, parent string, yield func(string, string, *fsm.TypeError) bool) {
+	last := fsm.Link{Child: child, Parent: parent}
+	for link := range p.LinksFrom("/", last) {
+		ends := fsm.Link{Child: link.Child, Parent: link.Parent}
+		if ends != last && !yield(ends.Child+"\n"+ends.Parent, "", s.CheckLinks(ends)) {
+			return
+		}
+		last = ends
+	}
 }
 
 func scanGrants(p *fsm.Project, s *fsm.Schema, principal, after string, yield func(string, string, *fsm.TypeError) bool) {

@@ -215,8 +215,8 @@ INVALID_KEY_FORMAT: >-
 INVALID_LIMIT: >-
   The request's `limit` is out of range. Use a number between 1 and `highest`.
 INVALID_LINK: >-
-  A link lacks its resource or parent or has `/` as either, or the request has too many parents. Specify two resources below `/`, or split
-  the request.
+  A link lacks its resource or parent, has `/` as either, or has a [limit](../concepts/links.md#limits) that is empty, null or a pass with
+  requirements. Or the request has too many parents, or one with a limit or expiry. Correct the link as the message says.
 INVALID_MAPPING: >-
   The mapping cannot be registered, for example because its name or its list of patterns under `owns` is too long. Correct it as `problem`
   says.
@@ -307,8 +307,11 @@ LINE_TOO_LONG: >-
   A line of a JSON Lines body exceeds `limit` bytes. Send one row per line and preserve the newlines, as `curl --data-binary` does.
 LINK_CYCLE: >-
   The link would make a resource inherit from itself. Choose a parent that does not inherit from the resource.
+LINK_LIMITED: >-
+  A link to the previous parent has [limits](../concepts/links.md#limits) or expires, and moving the resource with `LinkResource` would
+  drop that. Replace the link with `PutLink` and `previous`.
 LINK_NOT_FOUND: >-
-  The resource is not linked to the parent that you are replacing, so nothing was moved. Look up its current parents.
+  The resource does not have the link that you are replacing, with exactly those limits, so nothing was changed. Look up its current links.
 LIST_EXPIRED: >-
   The version of the data that this list's pages come from is no longer kept or its node is unreachable, or a stop or restore has
   invalidated it. Start again without a cursor, and request each page soon after the previous one.
@@ -434,8 +437,8 @@ OWN_KEY: >-
 PERMISSION_EXISTS: >-
   The project already has a permission with this name. Choose another name, or rename that permission first.
 PERMISSION_IN_USE: >-
-  The permission cannot be deleted, because another permission requires it or a stop names it. Remove that requirement, or lift those stops,
-  first.
+  The permission cannot be deleted, because another permission requires it, a stop names it, or it is the pass of a link. Remove that
+  requirement, those stops or those links first.
 PERMISSION_MISSING: >-
   The caller lacks the [admin permission](../concepts/admin-permissions.md) in `permission` on `resource`. Have it granted, or use another
   key.

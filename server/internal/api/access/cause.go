@@ -34,6 +34,9 @@ const (
 	causePrincipalRenamed  = "PRINCIPAL_RENAMED"
 	causePrincipalRemoved  = "PRINCIPAL_REMOVED"
 	causeUnlinked          = "UNLINKED"
+	causeLinkExpired       = "LINK_EXPIRED"
+	causePassMissing       = "PASS_MISSING"
+	causeRoleLimit         = "ROLE_LIMIT"
 	causeNotGranted        = "NOT_GRANTED"
 )
 
@@ -113,6 +116,8 @@ func (d diagnosis) find() finding {
 		return f
 	}
 	switch {
+	case denial.BlockingLink != nil:
+		return d.linkLimited()
 	case d.ownUnmet != nil:
 		return d.conditionNotMet(d.ownUnmet)
 	case denial.ClosedOff != nil || denial.ClosedParent != nil:

@@ -12,10 +12,16 @@ import (
 // lost returns the change that took the access, if the principal would still have it without that change.
 func (d diagnosis) lost() (f finding, found bool) {
 	denial := d.response.Denial
-	if !d.isLossDecisive {
+	if !d.loss.isDecisive {
 		return f, false
 	}
 	event, change := denial.Revoked, onlyChange(denial.Revoked)
+	if blocking := denial.BlockingLink; blocking != nil && d.loss.isDueTo(blocking.Link) {
+		return d.linkLimited(), true
+	}
+	if d.loss.isOfPass { // the words below are about the requested permission
+		return f, false
+	}
 	if f, found := d.lostWithRecord(change); found {
 		f.facts.Event = event
 		return f, true
@@ -39,12 +45,8 @@ func (d diagnosis) lost() (f finding, found bool) {
 	case historyv1.RecordType_PERMISSION:
 		f = d.newFinding(causePermissionDeleted)
 		f.clause = d.subject() + " had an earlier permission named " + d.permission + ", which was deleted"
-	case historyv1.RecordType_LINK:
-		f = d.newFinding(causeUnlinked)
-		f.facts.On = change.ResourceUri
-		f.facts.ParentUri = change.Record.GetParentUri()
-		f.clause = d.subject() + " had " + d.permission + " through " + d.names.resource(f.facts.ParentUri) +
-			", from which " + d.names.resource(f.facts.On) + " was unlinked"
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
+		f = d.lostLink(event, change)
 	default:
 		return f, false
 	}

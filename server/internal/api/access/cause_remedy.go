@@ -72,7 +72,7 @@ func (d diagnosis) mayLackParent() bool {
 		return false
 	}
 	takesParents := d.isRequired && !d.isRequiredOnPath && denial.ClosedOff == nil && d.response.ClosedResource != d.uri
-	return takesParents && denial.Reason == accessv1.DenialReason_HELD_ELSEWHERE && len(d.grantedToOthersOn) == 0 && !d.isLossDecisive
+	return takesParents && denial.Reason == accessv1.DenialReason_HELD_ELSEWHERE && len(d.grantedToOthersOn) == 0 && !d.loss.isDecisive
 }
 
 // suggestStart proposes to lift a stop, unless a mapping would keep it or the caller is a tenant who cannot. Without a URI, it is a stop in

@@ -71,6 +71,12 @@ func (d diagnosis) subject() string {
 	return d.names.principal(d.who.Principal)
 }
 
+// subjectInClause is subject within a clause.
+func (d diagnosis) subjectInClause() string {
+	d.continues = true
+	return d.subject()
+}
+
 // subjectByID names who is denied within a clause, without a display name.
 func (d diagnosis) subjectByID() string {
 	if d.isActor {

@@ -27,13 +27,17 @@ func (s *Service) ListEndings(ctx context.Context, req *accessv1.ListEndingsRequ
 	taken, next, err := rpc.Page(w, rpc.ListingOf(v, "endings", ""), req.Pagination, rpc.Source[fsm.Ending]{
 		After: func(place string) iter.Seq[fsm.Ending] { return v.Project.Endings(place, by) },
 		Place: func(e fsm.Ending) string { return e.Place },
-		Weigh: func(e fsm.Ending) int { return convert.FieldBytes + len(e.Principal) + len(e.URI) },
+		Weigh: func(e fsm.Ending) int {
+			return convert.FieldBytes + len(e.Principal) + len(e.URI) + convert.WeighLink(e.Link)
+		},
 	})
 	resp := &accessv1.ListEndingsResponse{Pagination: next, Token: s.TokenOf(v.State)}
 	for _, e := range taken {
 		m := &accessv1.Ending{Until: convert.Until(e.Time), ResourceUri: e.URI, Group: e.Group}
 		m.PrincipalId, m.Everyone = convert.Named(e.Principal)
 		switch {
+		case e.Link.Child != "":
+			m = &accessv1.Ending{Until: m.Until, Link: v.LinkMessage(e.Link)}
 		case e.Permission != nil:
 			m.Permission = &historyv1.NamedRecord{Id: e.Permission.ID.String(), Name: e.Permission.Name}
 		case e.Role != nil:

@@ -107,7 +107,7 @@ type explanation struct {
 	hasOneAncestor    bool
 	grantedToOthersOn []string // linked ancestors, the nearest first
 	isUnknown         bool     // the project has no record of the principal
-	isLossDecisive    bool     // the subject would have the permission without the change in Denial.Revoked
+	loss              loss     // whose event is Denial.Revoked
 }
 
 // explain completes an explanation for one subject, whoever acts for it.
@@ -257,6 +257,7 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 	if closed := why.ClosedParent; closed != nil {
 		d.ClosedParent = &accessv1.ClosedParent{ResourceUri: closed.URI, Source: v.SourceMessage(who.Principal, closed.Source, wanted)}
 	}
+	d.BlockingLink = e.blockingLinkMessage(c, v, why.BlockingLink)
 	e.addEvidence(c, v, why)
 	if e.isUnknown {
 		d.SimilarPrincipals = withOtherLetters(similar(w, who.Principal, principalsLike(v, who.Principal, uri)), who.Principal)
@@ -286,10 +287,11 @@ func addHistory(w *rpc.Work, v convert.View, e *explanation) {
 		case accessv1.DenialReason_NO_SUCH_PERMISSION, accessv1.DenialReason_REQUIREMENT_NOT_MET: // it has lost no grant of the permission
 		default:
 			history.filter.Resource, history.filter.Following = uri, true // so that it has what happened to roles and groups, too
-			ancestry := findPastAncestry(w, v, who, uri)
+			ancestry, limits := findPastAncestry(w, v, who, uri)
 			history.filter.Ancestors = map[fsm.ID][]string{v.Project.ID: ancestry[1:]}
-			history.query = lostAccessQuery(w, v, who, ancestry)
-			d.Revoked, e.isLossDecisive = findLostAccess(v, w, who, ancestry, e.giving, history)
+			history.query = lostAccessQuery(w, v, who, ancestry, limits)
+			e.loss = newLostAccess(v, w, who, ancestry, limits, e.giving[0].Id).find(e.giving[0].Name, history)
+			d.Revoked = e.loss.event
 			if e.isUnknown && !isAbsentFromHistory(w, v, who.Principal) {
 				e.isUnknown = false
 				d.SimilarPrincipals = nil

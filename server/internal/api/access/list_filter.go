@@ -11,6 +11,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/listfilter"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -27,6 +28,9 @@ func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilter
 	}
 	wanted, err := v.FindPermission(req.Permission)
 	if err != nil {
+		return nil, err
+	}
+	if err := convert.RequireNoLimits(req.ParentTemplates); err != nil {
 		return nil, err
 	}
 	table, err := listfilter.ParseTable(req)

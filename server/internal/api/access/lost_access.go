@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -26,12 +27,14 @@ const maxCandidates = 16
 // takes the links of today back to those of an earlier time, and then replays all changes, to see when the last path
 // was cut. So it does not matter whether that was due to a grant, a group or a role. Resources that are not closed are links, too,
 // and so are roles whose conditions the request does not meet. A stop that was lifted does not explain a denial, so only those count that
-// still block a parent: what lies behind them gives nothing since they were placed.
+// still block a parent: what lies behind them gives nothing since they were placed. A stored link with limits counts while a path leads from
+// its role to the permission, and from the principal to its pass.
 type lostAccess struct {
 	project   *fsm.Project // as it is now, without closed resources
 	work      *rpc.Work
 	who       fsm.Subject
 	ancestry  pastAncestry
+	limits    pastLimits
 	paths     []string        // of the ancestry
 	requested []fsm.Link      // the parents in the request that lead from them
 	wanted    map[string]bool // the permission, and deleted ones of its name, by id
@@ -45,7 +48,7 @@ type lostAccess struct {
 // open is what links to the resources lead from that are not closed. Nobody has this name.
 const open = "\x01open"
 
-// inherits is what the stored links between resources lead from: each to a parent, on its child. Nobody has this name.
+// inherits is what the stored links between resources lead from: each is a resourceLink. Nobody has this name.
 const inherits = "\x01inherits"
 
 // stopped is what the stops lead from: each to its principal and permission, on its resource. Nobody has this name.
@@ -56,6 +59,30 @@ const asserted = "asserted"
 
 // unmetConditions is the target of a link from each role whose conditions the request does not meet. Nobody has this name.
 var unmetConditions = link{to: "\x01unmet"}
+
+// anyConditions is like unmetConditions for all roles with conditions. Those give no pass, and pass nothing on through a link.
+var anyConditions = link{to: "\x01conditional"}
+
+// A loss is what took a permission from a subject.
+type loss struct {
+	event *historyv1.Event // with only the change; nil if the history has none
+	// isDecisive says that the subject would have the permission today without that change.
+	isDecisive bool
+	// unblocks has the children of the links that would work again without it.
+	unblocks []string
+	// isOfPass says that the change took a pass, and not the permission or a link.
+	isOfPass bool
+}
+
+// isDueTo reports whether the change has made a link block: it took the pass, narrowed the role, or replaced a wider link.
+func (l loss) isDueTo(blocking *permissionsv1.Link) bool {
+	change := onlyChange(l.event)
+	if parent := change.GetRecord().GetParentUri(); parent != "" {
+		_, hasExpired := expiredAt(l.event, change)
+		return l.isDecisive && !hasExpired && change.ResourceUri == blocking.ResourceUri && parent == blocking.ParentUri
+	}
+	return slices.Contains(l.unblocks, blocking.ResourceUri)
+}
 
 // towardsRoot yields a resource and those above it, but not the root, which is never closed.
 func towardsRoot(uri string) iter.Seq[string] {
@@ -68,6 +95,8 @@ func towardsRoot(uri string) iter.Seq[string] {
 // A link leads to a group, by its name, or to a permission or role, by its id.
 type link struct{ to, on string }
 
+func (l link) isCondition() bool { return l == unmetConditions || l == anyConditions }
+
 // A linkChange is what one change did to links.
 type linkChange struct {
 	event          *historyv1.Event
@@ -79,9 +108,9 @@ type linkChange struct {
 }
 
 // newLostAccess returns the links of today.
-func newLostAccess(v convert.View, w *rpc.Work, who fsm.Subject, ancestry pastAncestry, permission string) *lostAccess {
+func newLostAccess(v convert.View, w *rpc.Work, who fsm.Subject, ancestry pastAncestry, limits pastLimits, permission string) *lostAccess {
 	l := &lostAccess{
-		project: v.Project.AllOpen(), work: w, who: who, ancestry: ancestry, paths: ancestry.paths(),
+		project: v.Project.AllOpen(), work: w, who: who, ancestry: ancestry, limits: limits, paths: ancestry.paths(),
 		wanted: map[string]bool{permission: true}, links: map[string]map[link]bool{open: {}, inherits: {}, stopped: {}},
 	}
 	l.current, _ = v.Project.Permission(permission)
@@ -91,8 +120,8 @@ func newLostAccess(v convert.View, w *rpc.Work, who fsm.Subject, ancestry pastAn
 		}
 	}
 	for _, above := range l.paths {
-		for _, parent := range v.Project.Parents(above) {
-			l.links[inherits][link{parent, above}] = true
+		for _, stored := range v.Project.LinksOf(above) {
+			l.links[inherits][resourceLinkOf(v.Project, stored).asLink()] = true
 		}
 		if !v.Project.IsClosed(above) {
 			l.links[open][link{above, ""}] = true
@@ -134,19 +163,15 @@ func (l *lostAccess) placedStops(change *historyv1.Change) (placed []link) {
 	return placed
 }
 
-// findLostAccess returns the event, if the history has it, and whether the subject would have the permission today without its change. The
-// first of giving is the permission.
-func findLostAccess(v convert.View,
-	w *rpc.Work, who fsm.Subject, ancestry pastAncestry, giving []*historyv1.NamedRecord, history *historySearch,
-) (_ *historyv1.Event, isDecisive bool) {
-	l := newLostAccess(v, w, who, ancestry, giving[0].Id)
+// find searches the history for what took the permission of this name.
+func (l *lostAccess) find(permission string, history *historySearch) loss {
 	var changes []linkChange // the latest first
 	next := 1                // how many there are when it is worth to look at them
 	for event, change := range history.changes() {
 		if change.Action == historyv1.Action_RESTORED {
 			break // what was before led to another state
 		}
-		c, ok := l.linkChangeOf(change, giving[0].Name)
+		c, ok := l.linkChangeOf(change, permission)
 		if !ok {
 			continue
 		}
@@ -168,9 +193,9 @@ func findLostAccess(v convert.View,
 
 // decisiveChange looks for a change of an event without which the subject would have the permission today. Later changes, such as closing
 // the resource, can have made all of them irrelevant. It returns the event as it is if it finds none.
-func (l *lostAccess) decisiveChange(lost *historyv1.Event, changes []linkChange) (_ *historyv1.Event, isDecisive bool) {
+func (l *lostAccess) decisiveChange(lost *historyv1.Event, changes []linkChange) loss {
 	if lost == nil {
-		return nil, false
+		return loss{}
 	}
 	tried := 0
 	for _, c := range changes {
@@ -181,8 +206,9 @@ func (l *lostAccess) decisiveChange(lost *historyv1.Event, changes []linkChange)
 		if tried > maxCandidates && !proto.Equal(c.change, onlyChange(lost)) {
 			continue
 		}
-		if l.isAllowedWithout(changes, func(other linkChange) bool { return other.change == c.change }) {
-			return withOnly(c.event, c.change), true
+		isSame := func(other linkChange) bool { return other.change == c.change }
+		if l.isAllowedWithout(changes, isSame) {
+			return l.decisiveLoss(c, changes, isSame)
 		}
 	}
 	// Removing a group takes both its members and its grants, and neither would suffice.
@@ -190,23 +216,34 @@ func (l *lostAccess) decisiveChange(lost *historyv1.Event, changes []linkChange)
 	for _, c := range changes {
 		if isOfEvent(c) && (c.deletedRecord != "" || c.change.Cause != nil) {
 			if l.isAllowedWithout(changes, isOfEvent) {
-				return withOnly(c.event, c.change), true
+				return l.decisiveLoss(c, changes, isOfEvent)
 			}
 			break
 		}
 	}
-	return lost, false
+	return loss{event: lost}
+}
+
+// decisiveLoss describes a change that is among some without which the subject would have the permission today.
+func (l *lostAccess) decisiveLoss(c linkChange, changes []linkChange, isSkipped func(linkChange) bool) loss {
+	unblocks := l.unblockedWithout(changes, isSkipped)
+	isOfPass := len(unblocks) > 0 && c.change.Type == historyv1.RecordType_GRANT
+	return loss{event: withOnly(c.event, c.change), isDecisive: true, unblocks: unblocks, isOfPass: isOfPass}
 }
 
 // isAllowedWithout replays all changes but some.
 func (l *lostAccess) isAllowedWithout(changes []linkChange, isSkipped func(linkChange) bool) bool {
 	defer l.beginReplay()()
+	l.playAll(changes, isSkipped)
+	return l.isAllowed()
+}
+
+func (l *lostAccess) playAll(changes []linkChange, isSkipped func(linkChange) bool) {
 	for _, c := range slices.Backward(changes) {
 		if !isSkipped(c) {
 			l.play(c)
 		}
 	}
-	return l.isAllowed()
 }
 
 // beginReplay makes the search work on a copy of its links, until the function that it returns is called.
@@ -241,8 +278,8 @@ func (l *lostAccess) replay(changes []linkChange) (lost *historyv1.Event, isLate
 		if c.deletedRecord != "" {
 			isLatest = false
 		}
-		canLose := len(c.removed) > 0 || c.deletedRecord != "" || slices.Contains(c.added, unmetConditions) || c.from == stopped
-		canGain := len(c.added) > 0 || c.createdRecord != "" || slices.Contains(c.removed, unmetConditions)
+		canLose := len(c.removed) > 0 || c.deletedRecord != "" || slices.ContainsFunc(c.added, link.isCondition) || c.from == stopped
+		canGain := len(c.added) > 0 || c.createdRecord != "" || slices.ContainsFunc(c.removed, link.isCondition)
 		if had && !canLose || !had && !canGain {
 			continue
 		}
@@ -279,26 +316,23 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		if l.ancestry.isCoveredBy(change.ResourceUri) {
 			c.from, c.added = open, []link{{change.ResourceUri, ""}}
 		}
-	case historyv1.RecordType_LINK:
-		if l.ancestry.isCoveredBy(change.ResourceUri) {
-			c.from, c.added = inherits, []link{{change.Record.GetParentUri(), change.ResourceUri}}
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
+		if r := change.Record; !onlyExpiry && l.ancestry.isCoveredBy(change.ResourceUri) {
+			stored := resourceLink{child: change.ResourceUri, parent: r.GetParentUri(), pass: r.GetHoldersOf().GetId(), role: r.GetUpTo().GetId()}
+			c.from, c.added = inherits, []link{stored.asLink()}
 		}
 	case historyv1.RecordType_RESOURCE_STOP:
 		c.from, c.added = stopped, l.placedStops(change)
 	case historyv1.RecordType_ROLE:
-		wasMet, isMet := l.who.Meets(change.Before.GetConditions()), l.who.Meets(change.Record.GetConditions())
-		if c.from = change.Id; deleted {
-			if c.deletedRecord = change.Id; !isMet {
-				c.removed = []link{unmetConditions}
-			}
+		before, after := l.conditionLinks(change.Before.GetConditions()), l.conditionLinks(change.Record.GetConditions())
+		c.from = change.Id
+		if deleted {
+			c.deletedRecord, c.removed = change.Id, after
 			return c, true
 		}
 		c.added, c.removed = links("", change.Permissions, change.Roles), links("", change.RemovedPermissions, change.RemovedRoles)
-		if wasMet && !isMet {
-			c.added = append(c.added, unmetConditions)
-		} else if isMet && !wasMet {
-			c.removed = append(c.removed, unmetConditions)
-		}
+		c.added = append(c.added, linksBeyond(after, before)...)
+		c.removed = append(c.removed, linksBeyond(before, after)...)
 		if change.Action == historyv1.Action_CREATED {
 			c.createdRecord = change.Id
 			return c, true
@@ -318,6 +352,22 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		c.added, c.removed = nil, c.added
 	}
 	return c, len(c.added)+len(c.removed) > 0
+}
+
+// conditionLinks returns the links that stand for the conditions of a role.
+func (l *lostAccess) conditionLinks(conditions []string) (all []link) {
+	if !l.who.Meets(conditions) {
+		all = append(all, unmetConditions)
+	}
+	if len(conditions) > 0 && l.limits.exist() {
+		all = append(all, anyConditions)
+	}
+	return all
+}
+
+// linksBeyond returns those of some links that are not among others.
+func linksBeyond(some, others []link) []link {
+	return slices.DeleteFunc(slices.Clone(some), func(l link) bool { return slices.Contains(others, l) })
 }
 
 // apply changes the links from a principal or role.
@@ -364,8 +414,13 @@ func (l *lostAccess) from(name string) map[link]bool {
 			for _, included := range l.project.IncludedRoles(role) {
 				links[link{included.ID.String(), ""}] = true
 			}
-			if !l.who.Meets(convert.ConditionTexts(role)) {
-				links[unmetConditions] = true
+			for _, condition := range l.conditionLinks(convert.ConditionTexts(role)) {
+				links[condition] = true
+			}
+			for _, past := range l.limits.passes {
+				if pass, exists := l.project.Permission(past.ID.String()); exists && role.HasOwn(pass) {
+					links[link{pass.ID.String(), ""}] = true
+				}
 			}
 			if role.HasOwn(l.current) {
 				for id := range l.wanted {
@@ -397,14 +452,17 @@ func (l *lostAccess) from(name string) map[link]bool {
 	return links
 }
 
+// projectThen returns the project with the closed resources of this point of a replay.
+func (l *lostAccess) projectThen() *fsm.Project {
+	closed := slices.DeleteFunc(slices.Clone(l.paths), func(above string) bool { return l.links[open][link{above, ""}] })
+	return l.project.WithClosed(closed)
+}
+
 // applicable returns a test of whether a grant on a pattern applies to the resource at this point of a replay. Redacted ancestors do not
 // count: to name the unlink from one would tell what was granted there.
 func (l *lostAccess) applicable() func(pattern string) bool {
-	closed := slices.DeleteFunc(slices.Clone(l.paths), func(above string) bool { return l.links[open][link{above, ""}] })
-	then, parents := l.project.WithClosed(closed), slices.Clone(l.requested)
-	for stored := range l.links[inherits] {
-		parents = append(parents, fsm.Link{Child: stored.on, Parent: stored.to})
-	}
+	then := l.projectThen()
+	parents := slices.Concat(l.requested, l.workingLinks(then))
 	for stop := range l.links[stopped] {
 		parents = slices.DeleteFunc(parents, func(to fsm.Link) bool { return l.work.Spend(1) && index.Covers(stop.on, to.Parent) })
 	}
@@ -418,12 +476,17 @@ func (l *lostAccess) applicable() func(pattern string) bool {
 // isAllowed reports whether a path leads from the principal to the permission. The state has no earlier groups or roles, so this follows
 // the links itself, and asks fsm about closed resources and conditions. The tests named TestWhatTookAccessAgrees… compare it with checks.
 func (l *lostAccess) isAllowed() bool {
-	applies := l.applicable()
-	seen, search := map[string]bool{}, []string{l.who.Principal}
+	return l.leadsTo(l.who.Principal, l.wanted, unmetConditions, l.applicable())
+}
+
+// leadsTo reports whether a path leads from a principal or role to one of some permissions. It takes only the grants that apply, and no role
+// that has the barrier among its links.
+func (l *lostAccess) leadsTo(start string, permissions map[string]bool, barrier link, applies func(pattern string) bool) bool {
+	seen, search := map[string]bool{}, []string{start}
 	for len(search) > 0 {
 		name := search[len(search)-1]
 		search = search[:len(search)-1]
-		if l.wanted[name] {
+		if permissions[name] {
 			return true
 		}
 		if seen[name] {
@@ -434,7 +497,7 @@ func (l *lostAccess) isAllowed() bool {
 		if !l.work.Spend(1 + len(links)) {
 			return false
 		}
-		if links[unmetConditions] {
+		if links[barrier] {
 			continue
 		}
 		for to := range links {

@@ -14,9 +14,11 @@ import (
 // A pastAncestry is a resource, followed by all that it may have inherited from through links at any time.
 type pastAncestry []string
 
-// findPastAncestry follows the stored links, those of the request and those that were removed, the nearest and latest first.
-func findPastAncestry(w *rpc.Work, v convert.View, who fsm.Subject, uri string) pastAncestry {
+// findPastAncestry follows the stored links, those of the request and those that were removed, the nearest and latest first. It also
+// returns their limits.
+func findPastAncestry(w *rpc.Work, v convert.View, who fsm.Subject, uri string) (all pastAncestry, limits pastLimits) {
 	all, p := pastAncestry{uri}, v.Project.AllOpen().WithRedaction(nil)
+	defer func() { limits.addStored(p, all.paths()) }()
 	isNew := func(uri string) bool { return len(all) <= events.MaxAncestors && !slices.Contains(all, uri) }
 	addAncestors := func(uri string) {
 		for _, ancestor := range p.Ancestors(uri, who.Parents) {
@@ -32,17 +34,21 @@ func findPastAncestry(w *rpc.Work, v convert.View, who fsm.Subject, uri string) 
 		q.Both(next.above(q.New()), q.New().Unscoped(fsm.TypeLink))
 		for stored := range v.State.SearchBefore(q, fsm.Epoch{}, 0, 0, w.Budget) {
 			if !w.Spend(rpc.StepsToRead(stored, 1)) || w.Used() > limit {
-				return all
+				return all, limits
 			}
 			for _, c := range stored.Read().Changes {
-				if c.Action == fsm.Unlinked && c.Project == p.ID && next.isCoveredBy(c.Grant.URI) && isNew(c.Parent) {
+				if c.Type != fsm.TypeLink || c.Project != p.ID || !next.isCoveredBy(c.Grant.URI) {
+					continue
+				}
+				limits.addChange(&c)
+				if isNew(c.Parent) { // it was unlinked, or the role of the link was deleted
 					all = append(all, c.Parent)
 					addAncestors(c.Parent)
 				}
 			}
 		}
 	}
-	return all
+	return all, limits
 }
 
 // isCoveredBy reports whether a pattern covers any of the resources.

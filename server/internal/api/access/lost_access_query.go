@@ -21,15 +21,16 @@ type pastLinks struct {
 	roleNumbers   map[fsm.ID]int
 }
 
-// lostAccessQuery returns a query for the changes that findLostAccess needs. It returns nil if finding them takes too long: the latest
+// lostAccessQuery returns a query for the changes that lostAccess.find needs. It returns nil if finding them takes too long: the latest
 // events may still have the answer.
-func lostAccessQuery(w *rpc.Work, v convert.View, who fsm.Subject, ancestry pastAncestry) *fsm.HistoryQuery {
+func lostAccessQuery(w *rpc.Work, v convert.View, who fsm.Subject, ancestry pastAncestry, limits pastLimits) *fsm.HistoryQuery {
 	l := &pastLinks{
 		project: v.Project.AllOpen(), organisation: v.Organisation, ancestry: ancestry, holderNumbers: map[string]int{}, roleNumbers: map[fsm.ID]int{},
 	}
 	for _, name := range append([]string{who.Principal, fsm.Everyone}, who.Groups...) {
 		l.addHolder(name)
 	}
+	l.addRoles(limits.roles)
 	limit := w.Used() + historySteps/2
 	for readHolders, readRoles := 0, 0; readHolders < len(l.holders) || readRoles < len(l.roles); {
 		q := l.linksOf(l.holders[readHolders:], l.roles[readRoles:])

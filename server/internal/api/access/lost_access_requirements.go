@@ -115,11 +115,12 @@ func findAddedTerms(w *rpc.Work, v convert.View, wanted *fsm.Permission, terms m
 
 // wasGranted reports whether a grant gave the subject the permission just before a revision. In doubt, it says no.
 func wasGranted(w *rpc.Work, v convert.View, e *explanation, revision uint64) bool {
-	ancestry, history := findPastAncestry(w, v, e.who, e.uri), grantsInHistory(w, v, []string{e.who.Principal})
+	ancestry, limits := findPastAncestry(w, v, e.who, e.uri)
+	history := grantsInHistory(w, v, []string{e.who.Principal})
 	history.filter.Resource, history.filter.Following = e.uri, true
 	history.filter.Ancestors = map[fsm.ID][]string{v.Project.ID: ancestry[1:]}
-	history.query = lostAccessQuery(w, v, e.who, ancestry)
-	l, count := newLostAccess(v, w, e.who, ancestry, e.giving[0].Id), 0
+	history.query = lostAccessQuery(w, v, e.who, ancestry, limits)
+	l, count := newLostAccess(v, w, e.who, ancestry, limits, e.giving[0].Id), 0
 	for event, change := range history.changes() {
 		if count++; event.Revision < revision || count > maxLinkChanges {
 			break

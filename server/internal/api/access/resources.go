@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -33,7 +35,7 @@ func (s *Service) DescribeResources(ctx context.Context, req *accessv1.DescribeR
 		if !c.Caller.ReadsGrantsOn(v.Project, uri) {
 			continue
 		}
-		described := resourceMessage(v.Project, uri)
+		described := resourceMessage(v, uri)
 		if parentBytes += bytesOfParents(described); parentBytes > maxParentBytes {
 			return nil, problem.TooManyParentsDescribed.With(len(req.ResourceUris), len(resp.Resources))
 		}
@@ -49,11 +51,18 @@ func bytesOfParents(r *accessv1.Resource) (bytes int) {
 	for _, parent := range r.ParentUris {
 		bytes += len(parent)
 	}
+	for _, link := range r.LimitedLinks {
+		bytes += proto.Size(link)
+	}
 	return bytes
 }
 
-func resourceMessage(p *fsm.Project, uri string) *accessv1.Resource {
-	return &accessv1.Resource{ResourceUri: uri, DisplayName: p.DisplayName(uri), ParentUris: p.Parents(uri), Closed: p.IsClosed(uri)}
+func resourceMessage(v convert.View, uri string) *accessv1.Resource {
+	plain, limited := v.LinkMessages(v.Project.LinksOf(uri))
+	return &accessv1.Resource{
+		ResourceUri: uri, DisplayName: v.Project.DisplayName(uri), Closed: v.Project.IsClosed(uri),
+		ParentUris: convert.All(plain, (*permissionsv1.Link).GetParentUri), LimitedLinks: limited,
+	}
 }
 
 // ListLinks returns a page of the stored links from a resource, or to it.
@@ -64,24 +73,27 @@ func (s *Service) ListLinks(ctx context.Context, req *accessv1.ListLinksRequest)
 		return nil, err
 	}
 	list := rpc.ListingOf(v, "links", fmt.Sprintf("%s\n%t %t", uri, req.Children, req.IncludeBelow))
+	listed := v // the version that has the page, and so the names and expiries of its links
 	links, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[fsm.Link], error) {
+		listed = v
 		within, end := v.Project.LinksFrom, func(l fsm.Link) string { return l.Child }
 		if req.Children {
 			within, end = v.Project.LinksTo, func(l fsm.Link) string { return l.Parent }
 		}
 		return rpc.Source[fsm.Link]{
 			After: func(place string) iter.Seq[fsm.Link] {
-				var after fsm.Link
-				after.Child, after.Parent, _ = strings.Cut(place, "\n")
+				after := convert.LinkAt(place)
 				return func(yield func(fsm.Link) bool) { // the resource's own links come first
 					within(uri, after)(func(l fsm.Link) bool { return (req.IncludeBelow || end(l) == uri) && yield(l) })
 				}
 			},
-			Place: func(l fsm.Link) string { return l.Child + "\n" + l.Parent },
-			Weigh: func(l fsm.Link) int { return len(l.Child) + len(l.Parent) },
+			Place: convert.LinkPlace,
+			Weigh: convert.WeighLink,
 		}, nil
 	})
-	return &accessv1.ListLinksResponse{Links: convert.LinkMessages(links), Pagination: next, Token: token}, err
+	listed.Project = listed.Project.WithBudget(nil) // the work of the page has ended
+	plain, limited := listed.LinkMessages(links)
+	return &accessv1.ListLinksResponse{Links: plain, LimitedLinks: limited, Pagination: next, Token: token}, err
 }
 
 // displayNameSteps is how far a search looks for display names, which have no index: through about two million.
@@ -104,7 +116,7 @@ func (f *finder) findNamed(p *fsm.Project, within, text string) (found []*access
 				return found
 			}
 			if isFound {
-				found = append(found, resourceMessage(p, r.URI))
+				found = append(found, resourceMessage(f.Call.View(p), r.URI))
 				parentBytes += bytesOfParents(found[len(found)-1])
 			}
 		}

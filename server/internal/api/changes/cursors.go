@@ -46,7 +46,8 @@ func (s *Service) shareOfApply(request any) float64 {
 func isCostly(change *changesv1.Change) bool {
 	switch change.GetChange().(type) {
 	case *changesv1.Change_Grant, *changesv1.Change_Revoke, *changesv1.Change_AddMembers, *changesv1.Change_RemoveMembers,
-		*changesv1.Change_LinkResource, *changesv1.Change_UnlinkResource, *changesv1.Change_SetDisplayName, *changesv1.Change_SetCursor,
+		*changesv1.Change_LinkResource, *changesv1.Change_UnlinkResource, *changesv1.Change_PutLink, *changesv1.Change_DeleteLink,
+		*changesv1.Change_SetDisplayName, *changesv1.Change_SetCursor,
 		*changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup, *changesv1.Change_SetPrincipalName, *changesv1.Change_UpdateDeployment:
 		return false
 	case *changesv1.Change_Require:

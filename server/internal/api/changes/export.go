@@ -61,7 +61,9 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 		page = rpc.LivePage
 	}
 	taken, next, token, err := page(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[rows.Exported], error) {
-		usesScopes, usesRequirements, v.Project = v.Project.UsesScopes(), v.Project.HasRequirements(), c.Confine(v.Project)
+		usesScopes = v.Project.UsesScopes()
+		usesRequirements = v.Project.HasRequirements() || v.Project.HasLimitedLinks()
+		v.Project = c.Confine(v.Project)
 		omitsLinks = !hasLinks && rows.HasLinks(v.Project, below)
 		mayRead := readableBy(c, v.Project)
 		return rpc.Source[rows.Exported]{

@@ -244,6 +244,8 @@ func (i *rowImport) count(response *changesv1.ApplyResponse, of [][]int) {
 			countRow(of[n][0], r.StopOnResource.Changed)
 		case *changesv1.Result_LinkResource:
 			countRow(of[n][0], r.LinkResource.Changed)
+		case *changesv1.Result_PutLink:
+			countRow(of[n][0], r.PutLink.Changed)
 		case *changesv1.Result_SetDisplayName:
 			countRow(of[n][0], r.SetDisplayName.Changed)
 		case *changesv1.Result_SetPrincipalName:

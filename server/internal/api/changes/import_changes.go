@@ -81,6 +81,8 @@ func grantsOf(row *changesv1.Row) (grants []*permissionsv1.GrantUserPermissionsA
 // validateRow fails unless it is clear what a row means.
 func validateRow(row *changesv1.Row) error {
 	switch isStop := row.GetStoppedOn() != ""; {
+	case isLimitedLink(row):
+		return validateLimitedLink(row)
 	case isStop && (row.ResourceUri+row.Group+row.GetParentUri()+row.GetDisplayName() != "" || len(row.Roles) > 0 || row.Until != nil):
 		return problem.StopRowUnclear.With()
 	case !isStop && !isOneKind(row):
@@ -105,6 +107,9 @@ func isOneKind(row *changesv1.Row) bool {
 
 // linkChangesOf returns the changes for the link and the display name of a row, if it has them.
 func linkChangesOf(row *changesv1.Row) (changes []*changesv1.Change) {
+	if isLimitedLink(row) {
+		return []*changesv1.Change{limitedLinkChangeOf(row)}
+	}
 	if parent := row.GetParentUri(); parent != "" {
 		link := &changesv1.LinkResourceRequest{ResourceUri: row.ResourceUri, ParentUri: parent}
 		changes = append(changes, &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: link}})

@@ -25,10 +25,14 @@ func replayLinkResource(c *rpc.Call, req *changesv1.LinkResourceRequest, _ fsm.I
 	return resp, nil
 }
 
-// UnlinkResource removes a link.
+// UnlinkResource removes the links from a resource to a parent, or only the one without limits.
 func (s *Service) UnlinkResource(ctx context.Context, req *changesv1.UnlinkResourceRequest) (*changesv1.UnlinkResourceResponse, error) {
 	c, v := rpc.InProject(ctx)
-	result, token, err := s.Write(ctx, c, &fsm.UnlinkResource{Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri})
+	var command fsm.Body = &fsm.UnlinkResource{Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri}
+	if req.GetKeepLimited() && v.State.Level >= fsm.LevelOfLimitedLinks { // below that level, no link has limits
+		command = &fsm.DeleteLink{Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri}
+	}
+	result, token, err := s.Write(ctx, c, command)
 	return &changesv1.UnlinkResourceResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
 }
 

@@ -74,6 +74,8 @@ func (s *Service) Operations() rpc.Operations {
 		"OpenResource":     {Change: rpc.AsChange("open_resource", s.OpenResource), Replay: rpc.ReplayToken, Removes: rpc.Removing(opened)},
 		"LinkResource":     {Change: rpc.AsChange("link_resource", s.LinkResource), Replay: rpc.ReplayWith(replayLinkResource)},
 		"UnlinkResource":   {Change: rpc.AsChange("unlink_resource", s.UnlinkResource), Replay: rpc.ReplayToken},
+		"PutLink":          {Change: rpc.AsChange("put_link", s.PutLink), Replay: rpc.ReplayWith(replayPutLink)},
+		"DeleteLink":       {Change: rpc.AsChange("delete_link", s.DeleteLink), Replay: rpc.ReplayToken},
 		"SetDisplayName":   {Change: rpc.AsChange("set_display_name", s.SetDisplayName), Replay: rpc.ReplayToken},
 		"SetPrincipalName": {Change: rpc.AsChange("set_principal_name", s.SetPrincipalName), Replay: rpc.ReplayToken},
 		"SetCursor":        {Change: rpc.AsChange("set_cursor", s.SetCursor), Replay: rpc.ReplayToken},

@@ -93,8 +93,8 @@ func changesNames(body fsm.Body) bool {
 		return fsm.IsKeyPrincipal(b.Principal)
 	case *fsm.Revoke:
 		return fsm.IsKeyPrincipal(b.Principal)
-	case *fsm.AddMembers, *fsm.RemoveMembers, *fsm.CloseResource, *fsm.LinkResource, *fsm.UnlinkResource, *fsm.SetDisplayName,
-		*fsm.SetPrincipalName, *fsm.Require, *fsm.SignReview:
+	case *fsm.AddMembers, *fsm.RemoveMembers, *fsm.CloseResource, *fsm.LinkResource, *fsm.UnlinkResource, *fsm.PutLink, *fsm.DeleteLink,
+		*fsm.SetDisplayName, *fsm.SetPrincipalName, *fsm.Require, *fsm.SignReview:
 		return false
 	}
 	return true

@@ -299,8 +299,9 @@ func isImpossible(err error, change *changesv1.Change) bool {
 		return false
 	}
 	failed := rpc.StatusOf(err)
+	isLink := change.GetLinkResource() != nil || change.GetPutLink() != nil
 	return slices.Contains([]codes.Code{codes.NotFound, codes.FailedPrecondition, codes.AlreadyExists, codes.InvalidArgument}, status.Code(failed)) &&
-		reason.Of(failed) != "REQUEST_TOO_LARGE" || change.GetLinkResource() != nil && reason.Of(failed) == "LIMIT_REACHED" ||
+		reason.Of(failed) != "REQUEST_TOO_LARGE" || isLink && reason.Of(failed) == "LIMIT_REACHED" ||
 		reason.Of(failed) == "RESERVED_GRANT" || reason.Of(failed) == "PROJECT_RESTRICTION" // the plan finds only some of these itself
 }
 

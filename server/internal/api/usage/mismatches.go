@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/conditions"
 	"github.com/remit-io/remit/server/internal/convert"
@@ -94,7 +95,9 @@ func checkMessage(m *shadow.Mismatch) *usagev1.ComparedCheck {
 	return &usagev1.ComparedCheck{
 		PrincipalId: name, Everyone: everyone, Groups: m.Groups, Permissions: m.Permissions, ResourceUris: m.Resources, Expected: m.Expected,
 		Count: m.Count, FirstTime: timestamppb.New(m.First), LastTime: timestamppb.New(m.Last), ActorId: m.Actor, Values: m.Values,
-		Parents: convert.LinkMessages(parentsOf(m)),
+		Parents: convert.All(m.Parents, func(link shadow.Link) *permissionsv1.Link {
+			return &permissionsv1.Link{ResourceUri: link.Child, ParentUri: link.Parent}
+		}),
 	}
 }
 
