@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
@@ -12,7 +13,8 @@ type limits struct {
 	// byName has the groups, the principals that stay started with their groups, and by id the roles and permissions that stay deleted
 	// or wider than they were.
 	byName map[string]*unit
-	// byPlace has where the resources that stay open inherit from, and the scopes of those roles. "" stands for the whole project.
+	// byPlace has where the resources that stay open or lack a limited link inherit from, and the scopes of those roles. "" stands for the
+	// whole project.
 	byPlace []place
 	// byRule has the stops on resources and the requirements that stay lifted, and what the other limits mean for required permissions.
 	byRule []*ruleLimit
@@ -32,6 +34,8 @@ func (p *Plan) addLimit(u *unit) {
 	var names, uris []string
 	switch p.addRuleLimit(u); {
 	case u.Type == fsm.TypeResourceStop:
+	case u.Type == fsm.TypeLink:
+		uris = p.sourcesPastLimit(u)
 	case u.Type == fsm.TypeGroup && (u.gives() || u.isReplaced):
 		names = []string{u.On}
 	case u.Type == fsm.TypePrincipal && u.gives():
@@ -81,9 +85,10 @@ func (p *Plan) limitOf(u *unit) *unit {
 	}
 	widens := (u.phase == defining && u.Type != fsm.TypeGroup || u.phase == ruling && u.Type == fsm.TypeRole) && u.want.widens(u.have)
 	lifts := u.phase == lifting || u.phase == ruling && (u.Type == fsm.TypePermission && u.want.widens(u.have) || u.Type == fsm.TypeResourceStop && !u.gives())
-	if !widens && !lifts && u.phase != linking && u.phase != granting && u.phase != joining {
+	links := u.phase == linking && u.gives()
+	if !widens && !lifts && !links && u.phase != granting && u.phase != joining {
 		return nil
-	} else if by := p.ruleLimitOf(u); by != nil {
+	} else if by := cmp.Or(p.ruleLimitOf(u), p.limitOfLinks(u)); by != nil {
 		return by
 	}
 	reach, names := u.On, []string{u.Who, u.On, u.ID.String()} // where it gives, and to whom or what

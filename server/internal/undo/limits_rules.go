@@ -15,7 +15,7 @@ type ruleLimit struct {
 }
 
 // addRuleLimit notes a stop on a resource or a requirement that stays lifted. With requirements, a resource that stays open and a role that
-// stays wider also limit more: what they give can complete what the undo gives.
+// stays wider also limit more: what they give can complete what the undo gives. A pass counts as a requirement of every permission.
 func (p *Plan) addRuleLimit(u *unit) {
 	if len(p.byRule) > maxPlaces {
 		return
@@ -41,9 +41,18 @@ func (p *Plan) addRuleLimit(u *unit) {
 		}
 	case u.Type == fsm.TypeRole && u.want.exists() && u.have.widens(u.want):
 		p.readRules()
-		ids = p.decidedWith(slices.DeleteFunc(p.givenBy(u.ID), func(id fsm.ID) bool { return p.requires[id] == nil && p.requiredBy[id] == nil })...)
+		isPassedOn := p.limitsLinks(u.ID)
+		ids = p.decidedWith(slices.DeleteFunc(p.givenBy(u.ID), func(id fsm.ID) bool {
+			return !isPassedOn && p.requires[id] == nil && p.requiredBy[id] == nil && !slices.Contains(p.passes(), id)
+		})...)
 	default:
 		return
+	}
+	isPass := func(id fsm.ID) bool { return slices.Contains(p.passes(), id) }
+	if slices.ContainsFunc(ids, isPass) || u.Type == fsm.TypeResource && len(p.passes()) > 0 {
+		isLimited, ids = false, nil
+	} else if isLimited {
+		ids = append(ids, p.passes()...)
 	}
 	if isLimited && len(ids) == 0 {
 		return
@@ -128,7 +137,7 @@ func (p *Plan) ruleLimitOf(u *unit) *unit {
 	var given []fsm.ID // nil if it can be anything
 	if u.Type == fsm.TypeRole {
 		given = p.givenBy(append(mapped(u.want.parts().ids(), func(text string) fsm.ID { id, _ := fsm.ParseID(text); return id }), u.ID)...)
-	} else if u.ID != (fsm.ID{}) {
+	} else if u.ID != (fsm.ID{}) && u.Type != fsm.TypeLink {
 		given = p.givenBy(u.ID)
 	}
 	for _, l := range p.byRule {

@@ -23,7 +23,9 @@ func newRecordQuery(organisation fsm.ID, project *fsm.Project) *recordQuery {
 // add adds the changes of a record, and the moves and renames that can bring another one to its place.
 func (q *recordQuery) add(r fsm.Record) {
 	q.NoOps(r.Hash(q.project.ID))
-	if r.Who != "" && r.Type != fsm.TypeLink {
+	if r.Type == fsm.TypeLink {
+		q.NoOps(anyLinkBetween(r).Hash(q.project.ID))
+	} else if r.Who != "" {
 		q.Group(r.Who).CausesOf(r.Who)
 		q.who.Principal(r.Who)
 	}
@@ -48,6 +50,9 @@ func (q *recordQuery) addWithOwners(r fsm.Record) {
 	q.where.Unscoped(fsm.TypePushedUser)
 	if q.add(r); r.ID != (fsm.ID{}) {
 		q.Record(r.ID)
+	}
+	if r.Pass != (fsm.ID{}) {
+		q.Record(r.Pass)
 	}
 	for _, path := range homes(q.project, r) {
 		q.CausesNear(path)

@@ -204,8 +204,10 @@ func (p *Plan) readEntry(e *entry) {
 
 func (p *Plan) pushNoOps(e *entry) {
 	for hash := range e.NoOps() {
-		if t := p.trails[hash]; t != nil && t != forgotten && e.stands() {
-			p.push(&version{entry: e, trail: t, found: t.current()})
+		for _, t := range p.trailsOf(hash) {
+			if t != forgotten && e.stands() {
+				p.push(&version{entry: e, trail: t, found: t.current()})
+			}
 		}
 	}
 }
@@ -290,14 +292,17 @@ func (p *Plan) noteLifted(e *entry, role fsm.ID) {
 	}
 }
 
-// uses returns the roles, permissions and groups that a grant, a membership, a stop or the change of a definition may name, without their
-// types.
+// uses returns the roles, permissions and groups that a grant, a membership, a stop, a link or the change of a definition may name,
+// without their types.
 func uses(r fsm.Record, c *fsm.Change) (all []fsm.Record) {
 	if r.Type == fsm.TypeGrant || r.Type == fsm.TypeMembership {
 		return []fsm.Record{{ID: r.ID}, {On: r.Who}, {On: r.On}}
 	}
 	if r.Type == fsm.TypeResourceStop {
 		return []fsm.Record{{ID: r.ID}}
+	}
+	if r.Type == fsm.TypeLink {
+		return mapped(limitIDs(r), func(id fsm.ID) fsm.Record { return fsm.Record{ID: id} })
 	}
 	for _, id := range idsOf(c.Added, c.Included) {
 		all = append(all, fsm.Record{ID: id})

@@ -108,6 +108,9 @@ func (p *Plan) pushRemovals(t *trail, before uint64) {
 		name := strings.TrimPrefix(t.Who, fsm.GroupPrefix)
 		owners = []owner{{who: t.Who}, {who: name[:strings.IndexByte(name, '/')+1]}, {id: t.ID}, {who: strings.TrimPrefix(t.On, t.path())}}
 	}
+	if t.Type == fsm.TypeLink {
+		owners = mapped(limitIDs(t.Record), func(id fsm.ID) owner { return owner{id: id} })
+	}
 	if t.Type == fsm.TypeGrant && p.hasRevokedAll {
 		owners = appendGrantOwners(owners, t.Record)
 	}

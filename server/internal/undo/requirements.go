@@ -54,12 +54,21 @@ type rules struct {
 	past                 map[fsm.ID][]fsm.ID
 	requires, requiredBy map[fsm.ID][]fsm.ID // nil until readRules
 	displaced            []*unit             // the permissions that are deleted before the roles are restored, because others need their names
+
+	hasPastLimits bool     // a link that the plan tracks has limits
+	pastPasses    []fsm.ID // of those links
+	allPasses     []fsm.ID // see passes
+	knowsPasses   bool
 }
 
-// findPastRules collects what the permissions that the plan tracks have required.
+// findPastRules collects what the permissions that the plan tracks have required, and the passes of its links.
 func (p *Plan) findPastRules() {
 	p.rules = rules{past: map[fsm.ID][]fsm.ID{}}
 	for _, t := range p.all {
+		p.hasPastLimits = p.hasPastLimits || hasLimits(t.Record)
+		if t.Pass != (fsm.ID{}) && !slices.Contains(p.pastPasses, t.Pass) {
+			p.pastPasses = append(p.pastPasses, t.Pass)
+		}
 		for v := t.head; t.Type == fsm.TypePermission && v != nil && v.entry != nil && p.Budget.Spend(1); v = v.prev {
 			for _, id := range v.before.definition().requirements.ids() {
 				if !slices.Contains(p.past[t.ID], id) {
@@ -70,7 +79,10 @@ func (p *Plan) findPastRules() {
 	}
 }
 
-func (p *Plan) hasRequirements() bool { return len(p.past) > 0 || p.Project.HasRequirements() }
+// hasRequirements reports whether access can take more than one grant or role. It does through a link with limits, too.
+func (p *Plan) hasRequirements() bool {
+	return len(p.past) > 0 || p.hasPastLimits || p.Project.HasRequirements() || p.Project.HasLimitedLinks()
+}
 
 // readRules fills requires and requiredBy. That reads all permissions, so it waits until a plan needs them.
 func (p *Plan) readRules() {
@@ -307,7 +319,7 @@ func (p *Plan) tie() {
 	}
 	for i, records := first, 0; i < len(p.units) && p.units[i].phase <= linking; i++ {
 		u := p.units[i]
-		if records += len(u.all()); records <= maxTied && (u.phase < linking || slices.ContainsFunc(u.with, func(link *unit) bool { return !link.gives() })) {
+		if records += len(u.all()); records <= maxTied && (u.phase < linking || slices.ContainsFunc(u.all(), func(link *unit) bool { return !link.gives() })) {
 			last = i
 		}
 	}

@@ -109,6 +109,7 @@ func (p *Plan) resolve() {
 	}
 	for len(p.created) > 0 && p.keepUsed() { // a role that stays can use others
 	}
+	p.separateRemovals()
 	p.units = nil
 	for _, t := range p.all {
 		if u := t.unit; u != nil && !u.stays && u.phase == 0 && p.schedule(u) {
@@ -181,7 +182,7 @@ func (p *Plan) definitionOf(used fsm.Record) *unit {
 // keepUsed keeps the roles, permissions and groups that the undo would delete, but that records have come to use. It reports whether
 // there are any.
 func (p *Plan) keepUsed() bool {
-	since, restricts := map[*unit]uint64{}, map[*unit]bool{}
+	since, restricts, isPass := map[*unit]uint64{}, map[*unit]bool{}, map[*unit]bool{}
 	for _, t := range p.all {
 		s := p.fold(t, t.head)
 		if t.unit != nil && t.unit.stays {
@@ -194,6 +195,7 @@ func (p *Plan) keepUsed() bool {
 					(u.isReplaced || !u.want.exists() && (u.Type != fsm.TypeGroup || t.Type == fsm.TypeMembership)) {
 					since[u] = min(cmp.Or(since[u], never), v.Revision)
 					restricts[u] = restricts[u] || t.Type == fsm.TypePermission || t.Type == fsm.TypeResourceStop
+					isPass[u] = isPass[u] || t.Type == fsm.TypeLink && u.Type == fsm.TypePermission
 				}
 			}
 		}
@@ -203,6 +205,8 @@ func (p *Plan) keepUsed() bool {
 			p.keep(t.unit, changedSince, later, "has been in use since revision %d: remove its members and grants first", later)
 		} else if later != 0 && restricts[t.unit] {
 			p.keep(t.unit, inUse, later, "has been in use since revision %d: remove the requirements and stops that name it first", later)
+		} else if later != 0 && isPass[t.unit] {
+			p.keep(t.unit, inUse, later, "has been in use since revision %d: remove the links for its holders first", later)
 		} else if later != 0 {
 			p.keep(t.unit, inUse, later, "has been in use since revision %d: delete it explicitly to remove that access too", later)
 		}
@@ -244,15 +248,19 @@ func (p *Plan) joinLinks() {
 		var stuck *unit
 		var linked, unlinked uint64 // the revisions at which others have changed its parents
 		oldest := uint64(never)     // at which it lost one that it gets back
+		regained := map[string]bool{}
+		isRelinked := false // others have linked it to one of those, with other limits, which the restored link could go around
 		for _, sibling := range byChild[u.On] {
 			if other := sibling.unit; other != nil && other.gives() {
 				oldest = min(oldest, other.entries[len(other.entries)-1].Revision)
+				regained[other.Who] = true
 			}
 		}
 		for _, sibling := range byChild[u.On] {
 			since := slices.DeleteFunc(p.fold(sibling, sibling.head).changes, func(v *version) bool { return v.Revision < oldest || v.isNoOp() })
 			if n := len(since) - 1; n >= 0 && since[n].after.until > since[0].before.until {
 				linked = since[n].Revision
+				isRelinked = isRelinked || regained[sibling.Who]
 			} else if n >= 0 && since[n].after.until < since[0].before.until {
 				unlinked = since[n].Revision
 			}
@@ -263,9 +271,10 @@ func (p *Plan) joinLinks() {
 			}
 		}
 		delete(byChild, u.On)
+		isMove := slices.ContainsFunc(u.with, func(other *unit) bool { return !other.want.exists() })
 		if stuck != nil && (u.stays || stuck.entries[0] == u.entries[0]) {
 			p.keep(u, stuck.reason, stuck.later, "")
-		} else if isMove := slices.ContainsFunc(u.with, func(other *unit) bool { return !other.gives() }); stuck != nil || unlinked != 0 || linked != 0 && !isMove {
+		} else if stuck != nil || isRelinked || unlinked != 0 || linked != 0 && !isMove {
 			p.keep(u, changedSince, max(linked, unlinked), parentsChanged)
 		}
 	}
@@ -304,18 +313,15 @@ func (p *Plan) schedule(u *unit) bool {
 			p.Warning = fmt.Sprintf("revision %d "+format+", and any other role or permission that returns", p.lastInexact, what)
 		}
 	}
+	if u.Type == fsm.TypeLink {
+		return p.scheduleLink(u)
+	}
 	if u.Type != fsm.TypeGrant {
 		return true
 	}
 	_, isKept := p.State.Deletion(p.Project, u.ID)
 	exists := p.exists(u.ID)
-	existsLater := exists
-	if _, isSelected := p.definitions[u.ID]; isSelected { // the search takes longer
-		if definition := p.definitionOf(fsm.Record{ID: u.ID}); definition != nil {
-			existsLater = definition.want.exists()
-		}
-	}
-	u.isDead = (u.gives() && !existsLater) || (!u.gives() && !exists)
+	u.isDead = (u.gives() && !p.existsLater(u.ID)) || (!u.gives() && !exists)
 	return exists || isKept
 }
 

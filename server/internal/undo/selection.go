@@ -115,9 +115,13 @@ func (p *Plan) subjectOf(e *entry) *trail {
 	if p.Project.HasMappings() && (e.Call == fsm.KindRemoveResource || e.Call == fsm.KindMoveResource) {
 		noOps = nil // they note the claims of restrictions on its own paths
 	}
+	known := slices.IndexFunc(noOps, func(hash uint64) bool { return p.trailsOf(hash) != nil })
+	if known > 0 && e.Call != fsm.KindUnlinkResource { // all of whose no-ops are about one pair of resources
+		known = -1
+	}
 	switch isOneCommand := e.Call != fsm.KindTransaction && e.Call != fsm.KindChangeGrants; {
-	case len(noOps) > 0 && (len(noOps) == 1 || isOneCommand) && len(e.Causes)+len(e.Undoes) == 0 && p.trails[noOps[0]] != nil:
-		return p.trails[noOps[0]]
+	case len(noOps) > 0 && (len(noOps) == 1 || isOneCommand) && len(e.Causes)+len(e.Undoes) == 0 && known >= 0:
+		return p.trailsOf(noOps[known])[0]
 	case len(noOps) > 0 || len(e.Causes) != 1:
 		return &trail{Record: fsm.Record{Type: fsm.TypeProject}}
 	case e.Causes[0].Kind == fsm.ResourceRemoved:

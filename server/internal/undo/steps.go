@@ -58,7 +58,11 @@ func (p *Plan) stepsOf(units []*unit) []Step {
 		return []Step{{Request: give, Until: until % never}}
 	}
 	switch d := u.want.definition(); {
-	case u.phase == marking, gives && until == 0: // or it has expired since the plan was made
+	case u.phase == marking:
+		return nil
+	case u.Type == fsm.TypeLink:
+		return p.linkSteps(u)
+	case gives && until == 0: // it has expired since the plan was made
 		return nil
 	case u.isDead:
 		return []Step{{Body: &fsm.ChangeDeletedGrant{Scope: scope, Principal: u.Who, URI: u.On, ID: u.ID, Revoked: !gives}, Until: until % never}}
@@ -93,8 +97,6 @@ func (p *Plan) stepsOf(units []*unit) []Step {
 		return []Step{{Request: &accessv1.SetResourceTypesRequest{ResourceTypes: convert.TypesMessage(d.types), Enforced: &d.enforced}}}
 	case u.Type == fsm.TypeKey:
 		return []Step{{Request: &organisationv1.InvalidateAPIKeyRequest{Id: u.ID.String()}}}
-	case u.Type == fsm.TypeLink:
-		return linkSteps(u)
 	}
 	return slices.Concat(mapped(u.all(), func(u *unit) []Step { return p.definitionSteps(p.withoutDisplaced(u), scope) })...)
 }
@@ -111,25 +113,6 @@ func stopStep(units ...*unit) Step {
 	return Step{Request: &accessv1.StartOnResourceRequest{
 		PrincipalId: u.Who, Everyone: u.Who == fsm.Everyone, ResourceUri: u.On, Permissions: ids, KeepLimited: ids == nil,
 	}}
-}
-
-// linkSteps pairs the links that a resource loses with those that it gets, as moves.
-func linkSteps(u *unit) (steps []Step) {
-	parents := map[bool][]string{}
-	for _, link := range u.all() {
-		parents[link.gives()] = append(parents[link.gives()], link.Who)
-	}
-	from, to := parents[false], parents[true]
-	for ; len(from) > len(to); from = from[1:] {
-		steps = append(steps, Step{Request: &changesv1.UnlinkResourceRequest{ResourceUri: u.On, ParentUri: from[0]}})
-	}
-	for i, parent := range to {
-		link := &changesv1.LinkResourceRequest{ResourceUri: u.On, ParentUri: parent}
-		if steps = append(steps, Step{Request: link}); i < len(from) {
-			link.PreviousParentUri = &from[i]
-		}
-	}
-	return steps
 }
 
 // definitionSteps restores a role or permission, or deletes it.

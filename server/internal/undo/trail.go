@@ -56,6 +56,10 @@ func (p *Plan) track(r fsm.Record, e *entry) *trail {
 	if t == nil {
 		t = &trail{Record: r}
 		p.trails[place], p.all, p.hasGrown = t, append(p.all, t), p.hasGrown || !e.isSelected
+		if r.Type == fsm.TypeLink {
+			hash := anyLinkBetween(r).Hash(p.Project.ID)
+			p.between[hash] = append(p.between[hash], t)
+		}
 		if p.index(t); r.Type == fsm.TypePrincipal { // a rename copies a stop, so one that finds a stop changes nothing
 			p.trackSources(t, never)
 		}

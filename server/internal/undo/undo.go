@@ -52,6 +52,8 @@ type Plan struct {
 	blocked map[uint64]*changesv1.Conflict
 	trails  map[uint64]*trail // by the hash of the record, or the next free number
 	all     []*trail          // in the order in which they were found
+	// between has the trails of links by the hash of anyLinkBetween.
+	between map[uint64][]*trail
 	pass
 	limits
 	rules
@@ -97,6 +99,7 @@ func newestFirst(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) }
 // them. So an undo for one tenant reads nothing of the others.
 func (r *Request) Plan() (*Plan, error) {
 	p := &Plan{Request: *r, Revision: r.State.Revision, checked: r.State.Revision, blocked: map[uint64]*changesv1.Conflict{}, trails: map[uint64]*trail{}}
+	p.between = map[uint64][]*trail{}
 	q := newRecordQuery(r.Viewer.Organisation.ID, r.Project)
 	incomplete := p.selectEntries(q.HistoryQuery)
 	for read, blocked := -1, 0; r.Budget.Err() == nil; {

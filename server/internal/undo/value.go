@@ -236,6 +236,16 @@ func (p *Plan) exists(id fsm.ID) bool {
 	return isPermission || isRole
 }
 
+// existsLater reports whether a permission or role exists after the undo.
+func (p *Plan) existsLater(id fsm.ID) bool {
+	if _, isSelected := p.definitions[id]; isSelected { // the search takes longer
+		if definition := p.definitionOf(fsm.Record{ID: id}); definition != nil {
+			return definition.want.exists()
+		}
+	}
+	return p.exists(id)
+}
+
 // A roleEdit is a version of a role, with the change that made it.
 type roleEdit struct {
 	*version
@@ -310,7 +320,7 @@ func describe(r fsm.Record, name string) string {
 	case r.Type == fsm.TypeMembership:
 		return fmt.Sprintf("the membership of %q in %q", r.Who, r.On)
 	case r.Type == fsm.TypeLink:
-		return fmt.Sprintf("the link from %q to %q", r.On, r.Who)
+		return describeLink(r)
 	case r.Type == fsm.TypeResourceTypes:
 		return "the set of resource types"
 	}
