@@ -66,6 +66,9 @@ func (p *Plan) endingEarly() (map[planner.Record]bool, error) {
 		if d.Kind == planner.StoppedOn && endsEarly[planner.Record{Kind: planner.Permission, Name: d.Name}] {
 			return nil, errStillRestricts(d.Name, "a mapped stop names it")
 		}
+		if d.Action == planner.Remove && endsEarly[planner.Record{Kind: planner.Permission, Name: d.HoldersOf}] {
+			return nil, errStillRestricts(d.HoldersOf, "it is the pass of a mapped link")
+		}
 	}
 	return endsEarly, nil
 }
@@ -90,6 +93,11 @@ func (p *Plan) omitDropped() {
 	for _, d := range preview.Differences {
 		if d.Kind == planner.Grant && !d.Restricts() && isGone(grantedBy(d.Record)) {
 			rejected[d] = "the policy drops " + d.Granted()
+		}
+		for _, limit := range d.LimitedBy() {
+			if !d.Restricts() && isGone(limit) {
+				rejected[d] = "the policy drops " + limit.Kind.Noun() + " " + cli.Name(limit.Name)
+			}
 		}
 	}
 	preview.NoteRejected(rejected)
@@ -117,12 +125,15 @@ func grantedBy(grant planner.Record) planner.Record {
 	return planner.Record{Kind: planner.Permission, Name: grant.Name}
 }
 
-// usedDefinitions returns the roles and permissions that a grant or a role names after some changes.
+// usedDefinitions returns the roles and permissions that a grant, a link or a role names after some changes.
 func usedDefinitions(stored planner.State, changed map[planner.Record]*planner.Difference) map[planner.Record]bool {
 	isUsed := map[planner.Record]bool{}
 	use := func(r planner.Record, v planner.Value) {
 		if r.Kind == planner.Grant && v.Until > 0 {
 			isUsed[grantedBy(r)] = true
+		}
+		if r.UpTo != "" && v.Until > 0 {
+			isUsed[planner.Record{Kind: planner.Role, Name: r.UpTo}] = true
 		}
 		if r.Kind != planner.Role || v.Definition == nil {
 			return

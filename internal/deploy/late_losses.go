@@ -116,19 +116,26 @@ func (l *lateLosses) addMapped(c *historyv1.Change) {
 
 func (l *lateLosses) addHandMade(c *historyv1.Change) {
 	isDeleted := func(definition planner.Record) bool { return l.isDeleted[definition] }
+	isRemoval := c.Action == historyv1.Action_REVOKED || c.Action == historyv1.Action_UNLINKED
 	for _, r := range accessIn(c) {
-		if !l.isSettled[r] && c.Action != historyv1.Action_REVOKED && slices.ContainsFunc(definitionsOf(r), isDeleted) {
+		if !l.isSettled[r] && !isRemoval && slices.ContainsFunc(definitionsOf(r), isDeleted) {
 			l.lost = append(l.lost, describe(r))
 		}
 		l.isSettled[r] = true
 	}
 }
 
-// accessIn returns the grants and memberships that a change is about.
+// accessIn returns the grants, memberships and limited links that a change is about.
 func accessIn(c *historyv1.Change) (all []planner.Record) {
 	switch c.Type {
 	case historyv1.RecordType_MEMBERSHIP:
 		all = append(all, planner.Record{Kind: planner.Membership, Principal: c.PrincipalId, Name: c.GetRecord().GetName()})
+	case historyv1.RecordType_LIMITED_LINK:
+		link := c.GetRecord()
+		all = append(all, planner.Record{
+			Kind: planner.Link, Resource: c.ResourceUri, Name: link.GetParentUri(),
+			HoldersOf: link.GetHoldersOf().GetName(), UpTo: link.GetUpTo().GetName(),
+		})
 	case historyv1.RecordType_GRANT:
 		for _, role := range c.Roles {
 			all = append(all, planner.Record{Kind: planner.Grant, IsRole: true, Principal: cli.HolderOf(c), Resource: c.ResourceUri, Name: role.Name})

@@ -36,6 +36,9 @@ func (d *Deployer) declareMapping(ctx context.Context, p *Plan) error {
 		return err
 	}
 	p.beside = append(cli.Map(m.Paths(), policy.UseOfPath), declared)
+	if links := m.LinkPatterns(); slices.ContainsFunc(links, planner.Record.HasLimits) {
+		p.beside = append(p.beside, cli.Map(links, policy.UseOfLink)...)
+	}
 	roles, permissions := m.Names()
 	for kind, names := range map[planner.Kind][]string{planner.Role: roles, planner.Permission: permissions} {
 		for _, name := range names {

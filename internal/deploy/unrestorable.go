@@ -169,7 +169,7 @@ func (p *Plan) mappedRecords() (func(planner.Record) bool, error) {
 	return func(r planner.Record) bool { return p.mapping.isRelays(r) || m.Owns(r) && !p.mapping.isUnconfirmed(r) }, nil
 }
 
-// definitionsOf returns those whose deletion takes a record along.
+// definitionsOf returns those whose deletion takes a record along. A node rejects that of a link's pass instead.
 func definitionsOf(r planner.Record) []planner.Record {
 	holder := planner.Record{Kind: planner.Group, Name: r.Principal}
 	switch {
@@ -177,6 +177,8 @@ func definitionsOf(r planner.Record) []planner.Record {
 		return []planner.Record{holder, {Kind: planner.Group, Name: r.Name}}
 	case r.Kind == planner.Grant:
 		return []planner.Record{holder, grantedBy(r)}
+	case r.Kind == planner.Link:
+		return r.LimitedBy()
 	case r.Kind == planner.Requirement || r.Kind == planner.Reserved:
 		return []planner.Record{{Kind: planner.Permission, Name: r.Name}}
 	default:

@@ -14,7 +14,8 @@ import (
 	"github.com/remit-io/remit/internal/policy"
 )
 
-// CheckPolicies fails if the mapping uses what no policy file defines, or if it would own a file's records.
+// CheckPolicies fails if the mapping uses what no policy file defines, if it would own a file's records, or if the types
+// bypass the limit of a link.
 func (m *Mapping) CheckPolicies(policies []*policy.Policy) error {
 	var all []error
 	require := func(kind planner.Kind, names []string) {
@@ -43,7 +44,7 @@ func (m *Mapping) CheckPolicies(policies []*policy.Policy) error {
 			}
 		}
 	}
-	return errors.Join(all...)
+	return errors.Join(append(all, m.checkLinkLimits(policies)...)...)
 }
 
 // TypesOf returns the resource types of all policies.

@@ -107,6 +107,11 @@ func readProject(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInte
 	if err := l.lookAtMappings(node, f, prune); err != nil {
 		return looker{}, nil, err
 	}
+	if prune && f.ownsPermissions {
+		if err := l.lookAtPasses(f); err != nil {
+			return looker{}, nil, err
+		}
+	}
 	if err := l.omitTenantsRestrictions(f); err != nil {
 		return looker{}, nil, err
 	}

@@ -30,6 +30,8 @@ const (
 	operatorsPart = "operator's "
 	// pathKind is that of a pattern on which a mapping has records.
 	pathKind = "path"
+	// mappedLinkPart marks the pattern of the links that a rule of a mapping yields.
+	mappedLinkPart = "mapped"
 )
 
 var kindsWithoutRecord = []string{fsm.DeclaredType, fsm.DeclaredRequestValue, fsm.DeclaredEnforcement, fsm.DeclaredMapping, pathKind}
@@ -55,6 +57,9 @@ func UseOfPath(pattern string) Declaration {
 	return Declaration{planner.Record{Name: pattern}, pathKind}
 }
 
+// UseOfLink says that a deployment's mapping yields the links of a pattern, whose restrictions the types of other teams must not bypass.
+func UseOfLink(pattern planner.Record) Declaration { return Declaration{pattern, mappedLinkPart} }
+
 // UseOf says that a deployment refers to a permission, role or group that it does not declare.
 func UseOf(definition planner.Record) Declaration { return Declaration{definition, fsm.UsedPart} }
 
@@ -63,7 +68,17 @@ func (d Declaration) Stored() fsm.Declaration {
 	if slices.Contains(kindsWithoutRecord, d.Part) {
 		return fsm.Declaration{Kind: d.Part, Name: d.Name}
 	}
-	return fsm.Declaration{Kind: d.Kind.String(), Name: d.Name, Part: d.Part, Principal: d.Principal, Resource: d.Resource, IsRole: d.IsRole}
+	return fsm.Declaration{
+		Kind: storedKind(d.Record), Name: d.Name, Part: d.Part, Principal: d.Principal, Resource: d.Resource, IsRole: d.IsRole,
+		HoldersOf: d.HoldersOf, UpTo: d.UpTo,
+	}
+}
+
+func storedKind(r planner.Record) string {
+	if r.HasLimits() {
+		return fsm.DeclaredLimitedLink
+	}
+	return r.Kind.String()
 }
 
 // declarationOf is the inverse of Stored. It does not know the kinds of later releases, which this one cannot remove.
@@ -72,8 +87,11 @@ func declarationOf(stored fsm.Declaration) (_ Declaration, isKnown bool) {
 		return Declaration{planner.Record{Name: stored.Name}, stored.Kind}, true
 	}
 	for kind := range planner.Kinds {
-		if kind.String() == stored.Kind {
-			r := planner.Record{Kind: kind, IsRole: stored.IsRole, Principal: stored.Principal, Resource: stored.Resource, Name: stored.Name}
+		r := planner.Record{Kind: kind, IsRole: stored.IsRole, Principal: stored.Principal, Resource: stored.Resource, Name: stored.Name}
+		if kind == planner.Link {
+			r.HoldersOf, r.UpTo = stored.HoldersOf, stored.UpTo
+		}
+		if storedKind(r) == stored.Kind {
 			if kind == planner.Requirement {
 				r.Principal = conditions.Requoted(r.Principal)
 			}

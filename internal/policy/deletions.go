@@ -19,7 +19,7 @@ import (
 // deletions are what the changes of a plan delete.
 type deletions struct {
 	permissions, roles, groups map[string]bool
-	// stored has the grants and memberships that the changes name: true if they are gone in the end.
+	// stored has the grants, memberships and limited links that the changes name: true if they are gone in the end.
 	stored map[planner.Record]bool
 	// count has the other kinds. It includes the grants and memberships that go with a deleted role, permission or group.
 	count map[planner.Kind]int
@@ -122,6 +122,10 @@ func deletionsOf(changes []*changesv1.Change) *deletions {
 			}
 		case *changesv1.Change_UnlinkResource:
 			d.count[planner.Link]++
+		case *changesv1.Change_DeleteLink:
+			r := link(change.DeleteLink.GetResourceUri(), change.DeleteLink.GetParentUri())
+			r.HoldersOf, r.UpTo = change.DeleteLink.GetHoldersOf(), change.DeleteLink.GetUpTo()
+			d.stored[r] = c.Until == nil
 		case *changesv1.Change_SetPrincipalName:
 			if change.SetPrincipalName.GetDisplayName() == "" {
 				d.count[planner.DisplayName]++
@@ -157,8 +161,8 @@ func (d *deletions) addTypes(l looker, changes []*changesv1.Change) error {
 	return nil
 }
 
-// addDependents counts the grants and memberships that deleted roles, permissions and groups take with them. In a large project, it
-// stops once there are more deletions than most.
+// addDependents counts the grants, memberships and links that deleted roles, permissions and groups take with them. In a large project,
+// it stops once there are more deletions than most.
 func (d *deletions) addDependents(l looker, most uint) error {
 	spans, err := d.spans(l)
 	pages := 0
@@ -175,6 +179,12 @@ func (d *deletions) addDependents(l looker, most uint) error {
 		}
 		return false
 	}
+	countLink := func(r planner.Record) {
+		if !d.stored[r] && r.UpTo != "" && d.roles[l.roles[r.UpTo].GetId()] {
+			d.stored[r] = true
+			d.count[planner.Link]++
+		}
+	}
 	isDone := func(answer *changesv1.ExportResponse) (bool, error) {
 		pages++
 		d.isPartial = pages >= catalogue.SamplePages && uint(d.total()) > most && answer.GetPagination().GetNextCursor() != ""
@@ -183,6 +193,9 @@ func (d *deletions) addDependents(l looker, most uint) error {
 	for i := 0; i < len(spans) && err == nil && !d.isPartial; i++ {
 		top, hasGroups := spans[i].top, len(d.groups) > 0
 		_, err = l.export(&changesv1.ExportRequest{ResourceUri: top, GrantsOnly: !hasGroups, NeededOnly: hasGroups && top != "/"}, math.MaxInt, count, isDone)
+		if err == nil && len(d.roles) > 0 && l.UsesRequirements && !d.isPartial {
+			err = l.eachLimitedLink(top, countLink)
+		}
 	}
 	return api.ExplainLook(err, "--max-deletions counts the grants that are deleted with a role, permission or group: "+
 		"it reads all grants in their scope or, if they have none, in the project")

@@ -35,6 +35,9 @@ func (d *Deployment) planTypes() (typesPlan, error) {
 	if err := d.requireFittingPeers(types); err != nil {
 		return types, err
 	}
+	if err := d.requireNoBypass(types); err != nil {
+		return types, err
+	}
 	if types.isByDefault {
 		d.Declares[enforcementDeclaration] = true
 	}
@@ -172,7 +175,7 @@ func typedUsesOf(d Declaration) (all []typedUse) {
 			all = append(all, typedUse{condition: c})
 		}
 	}
-	if d.Resource != "" {
+	if d.Resource != "" && d.Part != mappedLinkPart { // whose paths have declarations of their own
 		all = append(all, typedUse{Record: d.Record})
 	}
 	return all

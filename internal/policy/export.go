@@ -20,15 +20,16 @@ import (
 // An Export is a file of what a project has, with which remit apply makes it again elsewhere.
 type Export struct {
 	file
-	members map[string][]member // by group
-	err     error               // of reading the types
+	members     map[string][]member               // by group
+	storedLinks map[planner.Record]planner.Expiry // which come in two lists
+	err         error                             // of reading the types
 }
 
 // NewExport returns a file of a whole project or, unless below is the root, of the grants on a resource and below it. Then it has only
 // the roles and groups that are scoped there, and the other definitions that are needed, which it does not own.
 func NewExport(below string) *Export {
 	isWhole := below == "/"
-	return &Export{members: map[string][]member{}, file: file{
+	return &Export{members: map[string][]member{}, storedLinks: map[planner.Record]planner.Expiry{}, file: file{
 		ownsPermissions: isWhole, ownsRoles: isWhole, ownsGroups: isWhole, ownsResources: []string{below},
 		hasClosed: isWhole, // an empty list lets diff see what is closed later
 	}}
@@ -60,8 +61,9 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 		e.addGroup(g.GetGroup(), g.Scope)
 	}
 	e.closed = append(e.closed, namesOf(page.GetDefinitions().GetClosedResources())...)
-	for _, link := range page.GetDefinitions().GetLinks() {
-		e.addLink(name{text: link.ResourceUri}, name{text: link.ParentUri})
+	for _, link := range slices.Concat(page.GetDefinitions().GetLinks(), page.GetDefinitions().GetLimitedLinks()) {
+		r, v := planner.LinkOf(link)
+		e.storedLinks[r] = v.Until
 	}
 	for _, r := range page.GetDefinitions().GetDisplayNames() {
 		e.displayNames = append(e.displayNames, displayName{name{text: r.ResourceUri}, r.DisplayName})
@@ -111,6 +113,10 @@ func (e *Export) Write(to io.Writer) (notes []string, err error) {
 	slices.SortFunc(e.groups, func(a, b group) int { return strings.Compare(a.text, b.text) })
 	for i, g := range e.groups {
 		e.groups[i].members = e.members[g.text]
+	}
+	e.links = nil
+	for _, r := range slices.SortedFunc(maps.Keys(e.storedLinks), planner.Record.Compare) {
+		e.addLink(name{text: r.Resource}, parent{name{text: r.Name}, name{text: r.HoldersOf}, name{text: r.UpTo}, e.storedLinks[r].Time()})
 	}
 	if !e.ownsRoles {
 		e.keepWhatIsUsed()
@@ -162,8 +168,9 @@ func (r right) compare(other right) int {
 
 // keepWhatIsUsed drops the definitions that the file does not own, and that nothing in it needs.
 func (e *Export) keepWhatIsUsed() {
-	var usedRoles, usedGroups []string
-	permissions := map[string]bool{}
+	var usedGroups []string
+	passes, limiting := limitsOf(e.links)
+	permissions, usedRoles := setOfNames(passes), textsOf(limiting)
 	for _, r := range e.roles {
 		if r.scope != "" && e.owns(r.scope) {
 			usedRoles = append(usedRoles, r.text)

@@ -132,8 +132,13 @@ func (s *fileSet) validate(cmd *cobra.Command) error {
 	if s.whole != nil {
 		return nil
 	}
-	now := time.Now()
-	whole := newModel(s.combined(s.files[0]), now)
+	now, all := time.Now(), s.combined(s.files[0])
+	for _, f := range s.files {
+		if err := f.bypassedLinks(all.types.schema, all.links).failure(cmd, f.path); err != nil {
+			return err
+		}
+	}
+	whole := newModel(all, now)
 	if len(whole.mistakes) == 0 {
 		s.whole = whole
 		s.madeAt = now

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/planner"
 )
 
 // A file says what a project has. What it names becomes exactly what it says. What it does not name stays, unless the file owns
@@ -147,7 +148,18 @@ type right struct {
 // linked is a resource with all of its parents.
 type linked struct {
 	name
-	parents []name
+	parents []parent
+}
+
+// A parent is the far end of a link, with the link's limits. One resource can be a parent several times, with different limits.
+type parent struct {
+	name
+	holdersOf, upTo name      // empty if the link has no such limit
+	until           time.Time // zero if it does not end
+}
+
+func (l linked) record(p parent) planner.Record {
+	return planner.Record{Kind: planner.Link, Resource: l.text, Name: p.text, HoldersOf: p.holdersOf.text, UpTo: p.upTo.text}
 }
 
 type displayName struct {
@@ -156,12 +168,12 @@ type displayName struct {
 }
 
 // addLink adds a link. Those of one child must be added together.
-func (f *file) addLink(child, parent name) {
+func (f *file) addLink(child name, p parent) {
 	if n := len(f.links); n == 0 || f.links[n-1].text != child.text {
 		f.links = append(f.links, linked{name: child})
 	}
 	last := &f.links[len(f.links)-1]
-	last.parents = append(last.parents, parent)
+	last.parents = append(last.parents, p)
 }
 
 // described returns the resources whose parents or display name the file declares.
@@ -186,10 +198,11 @@ func (g grant) compare(other grant) int {
 	return cmp.Or(strings.Compare(g.resource.text, other.resource.text), strings.Compare(g.principal.text, other.principal.text))
 }
 
-// A test is a group of questions with their answers, and with grants and stops that only they see.
+// A test is a group of questions with their answers, and with grants, stops and links that only they see.
 type test struct {
 	given     []grant
 	stops     []stop
+	links     []linked
 	questions []questions
 }
 

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -8,6 +9,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/internal/planner"
 )
 
 func (r *reader) links(n *yaml.Node) {
@@ -25,17 +27,89 @@ func (r *reader) linked(n *yaml.Node) (all []linked) {
 			r.add(at(value), "expected the parents of %s: write [] to remove all of them", cli.Name(child.text))
 			return
 		}
-		l, seen := linked{name: child}, map[string]bool{}
-		for _, parent := range r.texts(value, "a parent resource") {
-			if link, err := fsm.ParseLink(child.text, parent.text); err != nil {
-				r.add(parent.at, "%v", err)
-			} else if parent.text = link.Parent; r.isFirst(seen, parent) {
-				l.parents = append(l.parents, parent)
+		l, seen := linked{name: child}, map[planner.Record]bool{}
+		for _, item := range r.list(value) {
+			p, ok := r.parentOf(child, item)
+			switch {
+			case !ok:
+			case seen[l.record(p)]:
+				r.twice(p.name)
+			default:
+				seen[l.record(p)] = true
+				l.parents = append(l.parents, p)
 			}
 		}
 		all = append(all, l)
 	})
 	return all
+}
+
+// parentOf reads a parent resource, or a map that also has the limits and the expiry of the link.
+func (r *reader) parentOf(child name, n *yaml.Node) (p parent, ok bool) {
+	before := len(r.mistakes)
+	resource := func(n *yaml.Node) { p.name, _ = r.name(n, "a parent resource") }
+	if n.Kind != yaml.MappingNode {
+		resource(n)
+	} else {
+		r.fields(n,
+			field{"parent", resource},
+			field{"holders_of", func(n *yaml.Node) { p.holdersOf = r.limit(n, "holders_of", "a permission name") }},
+			field{"up_to", func(n *yaml.Node) { p.upTo = r.limit(n, "up_to", "a role name") }},
+			field{"until", func(n *yaml.Node) { p.until = r.until(n) }},
+		)
+	}
+	if len(r.mistakes) > before || r.isFull() {
+		return p, false
+	}
+	if p.text == "" {
+		r.add(at(n), "parent is missing: write {parent: /folder/1, up_to: viewer}")
+		return p, false
+	}
+	link, err := fsm.ParseLink(child.text, p.text)
+	if !r.check(p.at, err) {
+		return p, false
+	}
+	p.text = link.Parent
+	record := linked{name: child}.record(p)
+	if err := CheckLimitByPath(child.text, p.text); err != nil && record.HasLimits() {
+		r.add(p.at, "the %s %v", subject(record), err)
+		return p, false
+	}
+	return p, true
+}
+
+// limit reads the pass or the role of a link. An empty one is an error, since a link without the limit would give more.
+func (r *reader) limit(n *yaml.Node, key, what string) name {
+	if isNothing(n) || n.Kind == yaml.ScalarNode && strings.TrimSpace(n.Value) == "" {
+		r.add(at(n), "%s is empty: expected %s, or omit %[1]s for a link without that limit", key, what)
+		return name{}
+	}
+	text, _ := r.text(n, what)
+	return text
+}
+
+// allLinks returns the links of the file, and those of its tests.
+func (f *file) allLinks() []linked {
+	all := slices.Clip(f.links)
+	for _, t := range f.tests {
+		all = append(all, t.links...)
+	}
+	return all
+}
+
+// limitsOf returns the passes and the roles that some links name. They can repeat.
+func limitsOf(links []linked) (passes, roles []name) {
+	for _, l := range links {
+		for _, p := range l.parents {
+			if p.holdersOf.text != "" {
+				passes = append(passes, p.holdersOf)
+			}
+			if p.upTo.text != "" {
+				roles = append(roles, p.upTo)
+			}
+		}
+	}
+	return passes, roles
 }
 
 func (r *reader) displayNames(n *yaml.Node) {
@@ -69,8 +143,11 @@ func (r *reader) requestParents(n *yaml.Node) (all []fsm.Link) {
 	for _, item := range r.list(n) {
 		if item.Kind == yaml.MappingNode {
 			for _, l := range r.linked(item) {
-				for _, parent := range l.parents {
-					all = append(all, fsm.Link{Child: l.text, Parent: parent.text})
+				for _, p := range l.parents {
+					if l.record(p).HasLimits() || !p.until.IsZero() {
+						r.add(p.at, "the parents of a request have no limits or expiry: move this link to links, beside given and then")
+					}
+					all = append(all, fsm.Link{Child: l.text, Parent: p.text})
 				}
 			}
 		} else if parent, ok := r.name(item, "a parent resource"); ok {

@@ -71,8 +71,10 @@ func (f *file) typedUses(today time.Time) (all []typedUse) {
 		}
 	}
 	for _, l := range f.links {
-		for _, parent := range l.parents {
-			add(parent.at, link(l.text, parent.text))
+		for _, p := range l.parents {
+			if !isOver(p.until, today) {
+				add(p.at, l.record(p))
+			}
 		}
 	}
 	for _, d := range f.displayNames {
@@ -131,7 +133,7 @@ func (f *file) misfitsInTests(s *fsm.Schema) (wrong mistakes) {
 	declared := declaredValues(s)
 	similar := lookalike.NewIndex(slices.Values(declared))
 	for _, t := range f.tests {
-		for u, e := range (&file{grants: t.given, stops: t.stops}).misfits(s) {
+		for u, e := range (&file{grants: t.given, stops: t.stops, links: t.links}).misfits(s) {
 			wrong.addMisfit(u.at, s, e)
 		}
 		for _, q := range t.questions {

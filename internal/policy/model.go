@@ -84,11 +84,7 @@ func newModel(f *file, now time.Time) *model {
 	for _, c := range f.closed {
 		m.try(c.at, &fsm.CloseResource{Scope: m.scope, URI: c.text})
 	}
-	for _, l := range f.links {
-		for _, parent := range l.parents {
-			m.try(parent.at, &fsm.LinkResource{Scope: m.scope, URI: l.text, Parent: parent.text})
-		}
-	}
+	m.link(f.links, now)
 	for _, d := range f.principalNames {
 		m.try(d.of.at, &fsm.SetPrincipalName{Scope: m.scope, Principal: d.of.text, Name: d.text})
 	}
@@ -99,9 +95,9 @@ func newModel(f *file, now time.Time) *model {
 	return m
 }
 
-// with returns a model that also has the grants and stops of a test.
+// with returns a model that also has the grants, stops and links of a test.
 func (m *model) with(t test, now time.Time) *model {
-	if len(t.given)+len(t.stops) == 0 {
+	if len(t.given)+len(t.stops)+len(t.links) == 0 {
 		return m
 	}
 	more := *m
@@ -109,6 +105,7 @@ func (m *model) with(t test, now time.Time) *model {
 	more.keys, more.sharedKeys = map[fsm.ID]bool{}, m.keys
 	more.give(t.given, now)
 	more.stop(t.stops)
+	more.link(t.links, now)
 	more.settle()
 	return &more
 }
@@ -136,6 +133,16 @@ func (m *model) stop(stops []stop) {
 	for _, s := range stops {
 		permissions := mapped(s.permissions, func(p name) fsm.ID { return m.permissions[p.text] })
 		m.try(s.principal.at, &fsm.StopOnResource{Scope: m.scope, Principal: s.principal.text, URI: s.resource.text, Permissions: permissions})
+	}
+}
+
+func (m *model) link(links []linked, now time.Time) {
+	for _, l := range links {
+		for _, p := range l.parents {
+			if !isOver(p.until, now) {
+				m.try(p.at, &fsm.PutLink{Scope: m.scope, URI: l.text, Parent: p.text, Pass: m.permissions[p.holdersOf.text], Role: m.roles[p.upTo.text]})
+			}
+		}
 	}
 }
 
@@ -241,6 +248,9 @@ func (f *file) references() (r references) {
 	for _, s := range f.allStops() {
 		note(permissions, &r.permissions, s.permissions...)
 	}
+	passes, limiting := limitsOf(f.allLinks())
+	note(permissions, &r.permissions, passes...)
+	note(roles, &r.roles, limiting...)
 	for _, role := range f.roles {
 		note(permissions, &r.permissions, role.permissions...)
 		note(roles, &r.roles, role.includes...)
@@ -284,6 +294,7 @@ func (f *file) resolve(where string, now *project) (wrong mistakes) {
 	missing := f.references()
 	roles, groups := lazyIndex(knownRoles), lazyIndex(knownGroups)
 	wrong = missingPermissions(where, missing.permissions, knownPermissions)
+	_, limiting := limitsOf(f.allLinks())
 	for _, g := range missing.groups {
 		if !knownGroups[g.text] && !wrong.isFull() {
 			wrong.add(g.at, "%s has no %s%s", where, cli.Name(g.text), suggest(g.text, groups()))
@@ -292,6 +303,8 @@ func (f *file) resolve(where string, now *project) (wrong mistakes) {
 	for _, r := range missing.roles {
 		switch {
 		case knownRoles[r.text], wrong.isFull():
+		case knownPermissions[r.text] && slices.Contains(limiting, r):
+			wrong.add(r.at, "%s is a permission, but up_to takes a role: define a role that has it", cli.Name(r.text))
 		case knownPermissions[r.text]:
 			wrong.add(r.at, "%s is a permission: write {permission: %s}", cli.Name(r.text), cli.Printable(r.text))
 		case separated.MatchString(r.text):

@@ -99,7 +99,14 @@ func (d *Deployment) reasonsToKeep(definitions []planner.Record, isRemoved map[p
 			permissions = append(permissions, r.Name)
 		}
 	}
-	stays := func(stop planner.Record) bool { return !isRemoved[stop] && !d.target.MappingRemoves(stop) }
+	stays := func(r planner.Record) bool { return !isRemoved[r] && !d.target.MappingRemoves(r) }
+	passes, err := d.looker.findPasses(planner.SetOf(permissions), stays)
+	if err != nil {
+		return nil, err
+	}
+	for permission, link := range passes {
+		reasons[planner.Record{Kind: planner.Permission, Name: permission}] = "the " + subject(link) + " needs it"
+	}
 	stopped, err := d.looker.findStops(planner.SetOf(permissions), stays)
 	for permission, resource := range stopped {
 		reasons[planner.Record{Kind: planner.Permission, Name: permission}] = "a stop on " + cli.Name(resource) + " names it"

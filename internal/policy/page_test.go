@@ -70,8 +70,9 @@ func TestPage(t *testing.T) {
 		t.Errorf("%d questions, with surprises %v", asked, surprises)
 	}
 	s.prints("3 assertions passed\n", nil, "test", "-f", s.write(files[4][1]))
-	s.prints("2 assertions passed\n", nil, "test", "-f", s.write(files[5][1]))
-	for _, typesOrHolders := range files[6:8] {
+	s.prints("4 assertions passed\n", nil, "test", "-f", s.write(files[5][1]))
+	s.prints("2 assertions passed\n", nil, "test", "-f", s.write(files[6][1]))
+	for _, typesOrHolders := range files[7:9] {
 		s.prints("2 assertions passed\n", nil, "test", "-f", s.write(typesOrHolders[1]))
 	}
 	s.write(files[0][1])

@@ -132,8 +132,8 @@ func (f *file) records(today time.Time) (desired planner.State, declared map[pla
 	}
 	for _, l := range f.links {
 		declare(link(l.text, ""))
-		for _, parent := range l.parents {
-			add(link(l.text, parent.text), time.Time{})
+		for _, p := range l.parents {
+			add(l.record(p), p.until)
 		}
 	}
 	for _, d := range f.displayNames {

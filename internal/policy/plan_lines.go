@@ -48,7 +48,7 @@ func subject(r planner.Record) string {
 	case planner.Membership:
 		return cli.Name(r.Principal) + " in " + cli.Name(r.Name)
 	case planner.Link:
-		return "link " + cli.Name(r.Resource) + " to " + cli.Name(r.Name)
+		return "link " + cli.Name(r.Resource) + " to " + cli.Name(r.Name) + r.LimitsText()
 	case planner.Closed:
 		return "closed " + cli.Name(r.Resource)
 	case planner.StoppedOn:

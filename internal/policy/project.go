@@ -37,8 +37,10 @@ type project struct {
 	strays map[string]*stored.Project
 	// stopped has the permissions that --prune cannot delete, each with the resource of a stop that names it.
 	stopped map[string]string
-	types   typeState
-	mapped  mappedRecords
+	// passes are likewise those that a link needs.
+	passes map[string]planner.Record
+	types  typeState
+	mapped mappedRecords
 	// deployed are the deployments whose records the file must leave alone.
 	deployed Deployments
 }

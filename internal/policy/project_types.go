@@ -72,6 +72,9 @@ func (l looker) checkTypes(cmd *cobra.Command, f *file, p *plan) error {
 	}
 	var wrong mistakes
 	s := p.types.desired.schema
+	if err := f.bypassedLinks(s, f.links).failure(cmd, f.path); err != nil {
+		return err
+	}
 	if f.types.enforces() && s == nil {
 		wrong.add(f.types.enforcedAt, "project %s has no types to enforce: declare some, or remove enforce_types", cli.Name(l.name))
 	}

@@ -188,6 +188,8 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 		return "is denied by the stop of " + stop.Stop()
 	case denial.Requirement != nil:
 		return whyUnmet(p, q, who, denial.Clause)
+	case denial.BlockingLink != nil:
+		return whyBlocked(p, denial.BlockingLink, permission)
 	case denial.Reason == fsm.DeniedConditionNotMet:
 		who.OnConditions = true
 		all := sources(p.WithoutRequirements(), who, uri, permission)
@@ -228,6 +230,17 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 		return "does not have it on any resource, and no role contains it"
 	}
 	return "does not have it on any resource; roles with this permission: " + cli.NameList(roles)
+}
+
+// whyBlocked names the link whose limit keeps a permission from a resource.
+func whyBlocked(p *fsm.Project, blocking *fsm.BlockingLink, permission *fsm.Permission) string {
+	child := cli.Name(blocking.Link.Child)
+	text := "has it on " + cli.Name(blocking.Source.URI) + ", but the link from " + child + " to " + cli.Name(blocking.Link.Parent)
+	pass, role := p.LimitsOf(blocking.Link)
+	if blocking.IsPassMissing {
+		return text + " is only for those who have " + cli.Name(pass.Name) + " on " + child
+	}
+	return text + " passes on at most role " + cli.Name(role.Name) + ", which lacks " + cli.Name(permission.Name)
 }
 
 // whyUnmet names a requirement that a principal does not meet, and says why.

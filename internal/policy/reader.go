@@ -432,6 +432,7 @@ func (r *reader) tests(n *yaml.Node) {
 			field{"given", func(n *yaml.Node) { one.given = append(one.given, r.grants(n)...) }},
 			field{"everyone", func(n *yaml.Node) { one.given = append(one.given, r.everyone(n)...) }},
 			field{"stops", func(n *yaml.Node) { one.stops = r.stops(n) }},
+			field{"links", func(n *yaml.Node) { one.links = r.linked(n) }},
 			field{"then", func(n *yaml.Node) {
 				for _, item := range r.list(n) {
 					one.questions = append(one.questions, r.questions(item)...)

@@ -283,7 +283,8 @@ func TestSchemaIsInStep(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{sample, typedSample, alternativesSample, elsewhereSample, grantableSample} {
+	const limitsSample = "{links: {/a: [/b, {parent: /c, holders_of: p, up_to: r, until: never}]}, tests: [{links: {/a: {parent: /d}}, then: a may b on /c}]}"
+	for _, text := range []string{sample, typedSample, alternativesSample, elsewhereSample, grantableSample, limitsSample} {
 		if err := schema.Validate(asJSON(t, text)); err != nil {
 			t.Errorf("a sample: %v", err)
 		}
@@ -304,7 +305,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	}
 	known := schemaKeys(&whole)
 	for _, key := range known {
-		if !strings.Contains(sample+typedSample+alternativesSample+elsewhereSample+grantableSample, key+":") {
+		if !strings.Contains(sample+typedSample+alternativesSample+elsewhereSample+grantableSample+limitsSample, key+":") {
 			t.Errorf("the sample has no %s", key)
 		}
 	}
@@ -312,7 +313,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	for _, form := range []string{
 		"%s", "owns: %s", "permissions: {a: %s}", "roles: {a: %s}", "groups: {a: %s}", "groups: {a: [%s]}", "scopes: {/a: %s}",
 		"permissions: {a: {requires: %s}}", "stops: %s", "grants: {/a: {b: %s}}", "tests: [%s]", "tests: [{then: [], %s}]",
-		"types: {a: %s}", "types: {a: {parents: %s}}", "tests: {on: %s}", "managed_elsewhere: %s",
+		"types: {a: %s}", "types: {a: {parents: %s}}", "tests: {on: %s}", "managed_elsewhere: %s", "links: {/a: %s}",
 	} {
 		text := fmt.Sprintf(form, "{xxxxxxxxxxxxxxxx: 1}")
 		if strings.HasSuffix(form, "%s}]") {

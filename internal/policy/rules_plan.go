@@ -72,10 +72,10 @@ func (f *file) withRequired(now *project, permissions []string) []string {
 	return planner.PostOrder(permissions, func(permission string) []string { return textsOf(permissionsIn(requirements(permission))) })
 }
 
-// keptPermissions returns those that --prune does not delete: the ones that the file names or a stop still does, the reserved ones, whose
-// grants would go with them, and all that these require.
+// keptPermissions returns those that --prune does not delete: the ones that the file names or a stop or link still does, the reserved ones,
+// whose grants would go with them, and all that these require.
 func (f *file) keptPermissions(now *project) planner.Set {
-	kept := slices.Concat(textsOf(f.permissions), textsOf(f.references().permissions), f.elsewhere.permissions(), sorted(now.stopped))
+	kept := slices.Concat(textsOf(f.permissions), textsOf(f.references().permissions), f.elsewhere.permissions(), sorted(now.stopped), sorted(now.passes))
 	for name, stored := range now.permissions {
 		if stored.GetReserved() {
 			kept = append(kept, name)
@@ -167,7 +167,7 @@ func (l looker) findStops(permissions planner.Set, stays func(stop planner.Recor
 	return resources, nil
 }
 
-// usesRequirements reports whether any permission of the project may have requirements.
+// usesRequirements reports whether any permission of the project may have requirements, or any link limits.
 func (l looker) usesRequirements(f *file) bool {
 	top := "/"
 	if owned := f.spans(); len(owned) > 0 {

@@ -131,6 +131,14 @@ func (f *file) outsideScopes() (wrong mistakes) {
 			}
 		}
 	}
+	for _, l := range f.allLinks() {
+		for _, p := range l.parents {
+			if catalogue.CheckRoleOn(p.upTo.text, l.text) != nil {
+				wrong.add(p.upTo.at, "role %s cannot limit a link from %s: use a role whose scope contains that resource",
+					cli.Name(p.upTo.text), cli.Name(l.text))
+			}
+		}
+	}
 	return wrong
 }
 

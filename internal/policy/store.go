@@ -48,7 +48,7 @@ func NewStore(path string, rights *zanzibar.Rights) *Store {
 	}
 	for _, l := range slices.SortedFunc(slices.Values(rights.Links), func(a, b zanzibar.Link) int { return a.Compare(b.Link) }) {
 		at := place{line: l.Line}
-		s.addLink(name{l.Child, at}, name{l.Parent, at})
+		s.addLink(name{l.Child, at}, parent{name: name{l.Parent, at}})
 	}
 	t := test{}
 	for i, q := range rights.Questions {

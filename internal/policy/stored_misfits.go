@@ -85,7 +85,7 @@ func recordOf(e *accessv1.StoredTypeError) planner.Record {
 		return planner.Record{Kind: planner.Group, Name: e.GetName()}
 	case historyv1.RecordType_RESOURCE:
 		return closedMark(uri)
-	case historyv1.RecordType_LINK:
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
 		return link(uri, e.GetError().GetParentUri())
 	}
 	return planner.Record{Kind: planner.DisplayName, Resource: uri}
@@ -107,7 +107,7 @@ func asReported(r planner.Record) []planner.Record {
 		}
 		return all
 	case planner.Link:
-		return []planner.Record{r, link(r.Resource, ""), link(r.Name, "")}
+		return []planner.Record{link(r.Resource, r.Name), link(r.Resource, ""), link(r.Name, "")}
 	}
 	return []planner.Record{r}
 }

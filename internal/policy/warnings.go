@@ -72,9 +72,9 @@ func (f *file) newUses(now *project, today time.Time) (all []namecheck.Use) {
 		}
 	}
 	for _, l := range f.links {
-		for _, parent := range l.parents {
-			if !now.Has(link(l.text, parent.text)) {
-				all = append(all, namecheck.Use{Resource: l.mention()}, namecheck.Use{Resource: parent.mention()})
+		for _, p := range l.parents {
+			if !now.Has(l.record(p)) && !isOver(p.until, today) {
+				all = append(all, namecheck.Use{Resource: l.mention()}, namecheck.Use{Resource: p.mention()})
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func (f *file) closedLinks(now *project, prune bool) (warnings mistakes) {
 	closed := setOfNames(f.closed)
 	for _, l := range f.links {
 		staysClosed := now.Has(closedMark(l.text)) && (!prune || !f.hasClosed)
-		isNew := func(parent name) bool { return !now.Has(link(l.text, parent.text)) }
+		isNew := func(p parent) bool { return !now.Has(l.record(p)) && !isOver(p.until, time.Now()) }
 		if (closed[l.text] || staysClosed) && slices.ContainsFunc(l.parents, isNew) {
 			warnings.add(l.at, "%s is closed, so its links have no effect until it is reopened", cli.Name(l.text))
 		}

@@ -127,9 +127,9 @@ func (w writer) links(f *file) {
 	w.section("links", len(f.links))
 	for _, l := range f.links {
 		if len(l.parents) == 1 {
-			w.line(1, key(1, l.text)+" "+scalar(l.parents[0].text))
+			w.line(1, key(1, l.text)+" "+l.parents[0].written())
 		} else {
-			w.list(1, key(1, l.text), written(l.parents))
+			w.list(1, key(1, l.text), mapped(l.parents, parent.written))
 		}
 	}
 	w.section("display_names", len(f.displayNames))
@@ -140,6 +140,23 @@ func (w writer) links(f *file) {
 	for _, d := range f.principalNames {
 		w.line(1, key(1, d.of.text)+" "+scalar(d.text))
 	}
+}
+
+func (p parent) written() string {
+	var fields []string
+	if p.holdersOf.text != "" {
+		fields = append(fields, "holders_of: "+scalar(p.holdersOf.text))
+	}
+	if p.upTo.text != "" {
+		fields = append(fields, "up_to: "+scalar(p.upTo.text))
+	}
+	if !p.until.IsZero() {
+		fields = append(fields, "until: "+p.until.UTC().Format(time.RFC3339Nano))
+	}
+	if len(fields) == 0 {
+		return scalar(p.text)
+	}
+	return "{parent: " + scalar(p.text) + ", " + strings.Join(fields, ", ") + "}"
 }
 
 func (w writer) rights(depth int, of string, all []right) {

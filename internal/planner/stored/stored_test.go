@@ -47,6 +47,8 @@ func everyKind() planner.State {
 		s.Put(r, d)
 	}
 	s.Add(planner.Record{Kind: planner.Grant, IsRole: true, Principal: "anna", Resource: "/ws/1", Name: "reader"}, planner.Value{Until: 4e12})
+	s.Add(planner.Record{Kind: planner.Link, Resource: "/ws/1/a", Name: "/ws/1/c"}, planner.Value{Until: 4e12})
+	s.Put(planner.Record{Kind: planner.Link, Resource: "/ws/1/a", Name: "/ws/1/b", HoldersOf: "plan", UpTo: "reader"}, nil)
 	s.Names["/ws/1"], s.PrincipalNames["anna"] = planner.Label{Text: "Acme"}, planner.Label{Text: "Anna"}
 	return s
 }

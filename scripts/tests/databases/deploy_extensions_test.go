@@ -44,6 +44,7 @@ var extensionParts = [][]mappingPart{
   extras:
     - grant: {to: "user:{user_id}", role: "{role}", on: ./root}`, []string{`SELECT 'grant', ` + onRoot + `, role FROM extras`}},
 	},
+	limitsParts,
 }
 
 // extend keeps some parts of an earlier draw, as drawVersion does.
@@ -71,11 +72,10 @@ func (v *deployVersion) extend(random *rand.Rand, choices []int) {
 	} else {
 		v.undefined = append(v.undefined, "guest")
 	}
+	insertAfter("permissions:\n", "  pass: Pass\n")
 	insertAfter("owns: [", "{exactly: /ws/1/hub}, {exactly: /ws/2/hub}, ")
 	if random.IntN(4) > 0 {
-		v.policy += "links: {/ws/1/hub: [/ws/2/root], /ws/2/hub: [/ws/1/root]}\n"
-		v.policyFacts[fact{"link", "", "/ws/1/hub", "/ws/2/root"}] = 0
-		v.policyFacts[fact{"link", "", "/ws/2/hub", "/ws/1/root"}] = 0
+		v.linkHubs(random)
 	}
 }
 
@@ -87,6 +87,11 @@ func extendedQuestions() []mappedQuestion {
 	for _, q := range deployQuestions() {
 		if q.permission == "read" {
 			all = append(all, mappedQuestion{q.who, "purge", q.on})
+		}
+	}
+	for _, q := range all {
+		if tenant, isRoot := strings.CutSuffix(q.on, "/root"); isRoot {
+			all = append(all, mappedQuestion{q.who, q.permission, tenant + "/wall"})
 		}
 	}
 	for _, who := range hubUsers {

@@ -61,7 +61,7 @@ type deployRun struct {
 }
 
 func (r *deployRun) run(pairs int) {
-	r.exec(deploySchema + ";" + extensionSchema)
+	r.exec(deploySchema + ";" + extensionSchema + ";" + limitsSchema)
 	choices := make([]int, len(mappingParts))
 	extensions := make([]int, len(extensionParts))
 	draw := func() deployVersion {
@@ -178,7 +178,7 @@ func (r *deployRun) underTraffic(work func()) {
 func (r *deployRun) writeAndCheck(random *rand.Rand) {
 	ws, user := 1+random.IntN(3), 1+random.IntN(4)
 	values := strings.NewReplacer("::", "::", ":t", fmt.Sprint(ws), ":u", fmt.Sprint(user), ":d", fmt.Sprint(10*ws+1+random.IntN(3)))
-	statement := values.Replace(oneOf(random, slices.Concat(deployWrites, extensionWrites)...))
+	statement := values.Replace(oneOf(random, slices.Concat(deployWrites, extensionWrites, limitsWrites)...))
 	if _, err := r.db.Exec(statement); err != nil {
 		r.t.Errorf("%s: %v", statement, err)
 	}
@@ -249,6 +249,9 @@ func (r *deployRun) storedWithPolicy() (facts, string) {
 			all[fact{"role", permission, "", role.Name}] = 0
 		}
 	}
+	for _, l := range page.Definitions.LimitedLinks {
+		all[fact{limitedKind + l.GetHoldersOf(), l.GetUpTo(), l.ResourceUri, l.ParentUri}] = 0
+	}
 	for _, rules := range page.Definitions.PermissionRules {
 		for _, required := range rules.AddRequirements {
 			all[fact{"requires", required.Permission, "", rules.Permission}] = 0
@@ -304,6 +307,7 @@ func (r *deployRun) replayHistory(check func()) {
 			for _, c := range event.Changes {
 				r.base.replay(c)
 				r.base.replayPermissions(c)
+				r.base.replayLimitedLink(c)
 				isEnd = isEnd || c.GetRecord().GetName() == "group:"+end
 			}
 			check()

@@ -25,6 +25,7 @@ types:
   workspace: /ws/{id:int}
   root: /ws/{workspace_id:int}/root
   hub: {path: "/ws/{workspace_id:int}/hub", links: [root]}
+  wall: {path: "/ws/{workspace_id:int}/wall", links: [root]}
   doc: {path: "/ws/{workspace_id:int}/doc/{id:int}", links: [root, doc]}
 `
 

@@ -291,7 +291,7 @@ func (f facts) decide(questions []mappedQuestion) map[mappedQuestion]bool {
 			}
 		}
 		return slices.ContainsFunc(byResource[q.on], func(one fact) bool {
-			if one.kind == "link" {
+			if f.passesOn(one, q) {
 				return !has("close", "", q.on, "") && holds(mappedQuestion{q.who, q.permission, one.name})
 			}
 			isHolder := one.who == "" || one.who == q.who || has("member", q.who, "", one.who)
