@@ -49,7 +49,7 @@ func TestRulesOfLimitedLinksAgreeWithModel(t *testing.T) {
 		histories++
 	}
 	t.Logf("%d histories: %v", histories, seen)
-	for _, name := range []string{"pass missing", "role limit", "allowed through a limited link", "dropped from an allowed request"} {
+	for _, name := range []string{"pass missing", "stopped pass", "role limit", "allowed through a limited link", "dropped from an allowed request"} {
 		if seen[name] == 0 && histories >= 300 {
 			t.Errorf("no history had the case %q", name)
 		}
@@ -169,9 +169,8 @@ func (r *rulesTest) compareExplanation(q Request, permission, uri string) {
 		r.compareSources(q, permission, uri)
 		return
 	}
-	// A stop of another permission can take away a pass, but is not the reason.
-	unstopped := r.Model.Clone()
-	maps.DeleteFunc(unstopped.Stops, func(stop ModelStop, _ bool) bool { return stop.Permission == "" || stop.Permission == permission })
+	unstopped := *r.Model
+	unstopped.Stops = nil
 	switch d := r.p.WhyDenied(who, uri, wanted, 1, 1); {
 	case model.IsGranted(permission, uri):
 		if d.Reason != fsm.DeniedRequirementNotMet || d.Blocked == nil {
@@ -188,7 +187,7 @@ func (r *rulesTest) compareExplanation(q Request, permission, uri string) {
 	case d.Reason == fsm.DeniedStoppedOnResource:
 		stop := ModelStop{Principal: d.Stop.Principal, URI: d.Stop.URI}
 		if !d.Stop.All {
-			stop.Permission = permission
+			stop.Permission = r.stoppedBy(d.Stop, permission)
 		}
 		if !r.Model.Stops[stop] || stop.Principal != q.Principal && stop.Principal != fsm.Everyone {
 			r.Fatalf("%+v, %s on %s: there is no such stop as %+v", q, permission, uri, stop)
@@ -200,11 +199,25 @@ func (r *rulesTest) compareExplanation(q Request, permission, uri string) {
 		r.compareBlockingLink(q, permission, uri, d.BlockingLink)
 	case d.Reason == fsm.DeniedRequirementNotMet || unstopped.For(q).IsGranted(permission, uri):
 		r.Fatalf("%+v, %s on %s: wrong reason in %+v", q, permission, uri, d)
-	case r.Model.WithoutLimits().Allows(q, permission, uri):
+	case r.Model.WithoutLimits().For(q).IsGranted(permission, uri):
 		r.Fatalf("%+v, %s on %s: wrong reason in %+v", q, permission, uri, d)
 	case len(d.HeldOn) > 0 && !d.HeldConditionally && !model.Allows(permission, d.HeldOn[0]):
 		r.Fatalf("%+v, %s on %s: it is not held on %s", q, permission, uri, d.HeldOn[0])
 	}
+}
+
+// stoppedBy returns the permission through which a limited stop denies one: that itself, or the pass of a link below the stop.
+func (r *rulesTest) stoppedBy(stop *fsm.ResourceStop, permission string) string {
+	if slices.Contains(stop.Permissions, r.permission(permission)) {
+		return permission
+	}
+	for link := range r.Model.Links {
+		if Matches(stop.URI, link.Child) && slices.Contains(stop.Permissions, r.permission(link.Pass)) {
+			r.seen["stopped pass"]++
+			return link.Pass
+		}
+	}
+	return permission
 }
 
 // modelLink returns a link with the names of its limits.
@@ -248,7 +261,7 @@ func (r *rulesTest) compareBlockingLink(q Request, permission, uri string, block
 	if blocking.IsPassMissing {
 		blocks = link.Pass != "" && !r.Model.For(q).HoldsPass(link.Pass, link.Child)
 	}
-	if !r.Model.Links[link] || !blocks || !r.Model.WithoutLimits().Allows(q, permission, uri) {
+	if !r.Model.Links[link] || !blocks || !r.Model.WithoutLimits().For(q).IsGranted(permission, uri) {
 		r.Fatalf("%+v, %s on %s: %+v does not block it; pass missing: %t", q, permission, uri, link, blocking.IsPassMissing)
 	}
 	r.count("pass missing", blocking.IsPassMissing)
