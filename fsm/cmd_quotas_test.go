@@ -102,11 +102,22 @@ func recount(o *Organisation) Usage {
 		if u.Bytes += new(names.Index()).BytesBy(estimate); p.Schema() != nil {
 			u.Bytes += 1000 + 40*int64(len(project.ViewOf(p).TypesContent().Types))
 		}
-		var links index.Loader
-		for l := range p.LinksFrom("/", Link{}) {
-			links.Add(l.Child, l.Parent, "")
+		var links, limited index.Loader
+		stored := project.ViewOf(p).LinkIndex()
+		for child := range stored.ChildrenBelow("/", "") {
+			for _, parent := range stored.Parents(child) {
+				value := ""
+				if all := stored.Between(child, parent); !all[len(all)-1].Limits.IsZero() {
+					value = string(make([]byte, 8*len(all)))
+					limited.Add(child, parent, value)
+				}
+				links.Add(child, parent, value)
+			}
 		}
 		u.Bytes += new(links.Index()).BytesBy(estimate)
+		if stored.HasLimited() {
+			u.Bytes += new(limited.Index()).BytesBy(estimate)
+		}
 		for principal := range p.Stopped("") {
 			u.Bytes += 100 + int64(len(principal)+len(principal)/8)
 		}

@@ -226,7 +226,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 41 {
+	if possible != 43 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

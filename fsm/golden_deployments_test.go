@@ -70,6 +70,8 @@ func goldenLogs(t *testing.T) (all []namedLog) {
 			all = append(all, namedLog{"log_of_lag_bounds", level, commands})
 			commands = slices.Concat(commands, goldenLogOfSteps(goldenStepsOfNodeEvents(), 0xc3))
 			all = append(all, namedLog{"log_of_node_events", level, commands})
+			commands = slices.Concat(commands, goldenLogOfSteps(goldenStepsOfLimitedLinks(), 0xc4))
+			all = append(all, namedLog{"log_of_limited_links", level, commands})
 		}
 	}
 	return all

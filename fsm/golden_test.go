@@ -186,6 +186,11 @@ var goldenCommands = map[string]Body{
 	"65_set_mapping_suspended":     &SetMapping{Scope: goldenScope, Cursor: "mapping", ActiveUntil: new(int64(0))},
 	"71_mark_mapping_stale":        &MarkMappingStale{Scope: goldenScope, Cursor: "mapping", Time: 1_800_000_300_001},
 	"72_record_node_event":         goldenNodeEvent(1, Joined),
+	"74_put_link": &PutLink{
+		Scope: goldenScope, URI: "/wiki/2", Parent: "/büro", Pass: goldenPass, Role: goldenLimit,
+		Previous: &PreviousLink{Parent: "/wiki/1", Pass: goldenID(3), Role: goldenID(0x19)},
+	},
+	"75_delete_link": &DeleteLink{Scope: goldenScope, URI: "/wiki/2", Parent: "/büro", Pass: goldenPass, Role: goldenLimit},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{
@@ -547,6 +552,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_30": machineWithClaims(t).store.State(), "_of_level_31": goldenStateOfAlternatives(t), "_of_level_32": goldenStateOfExactRoles(t),
 		"_of_level_33": goldenStateOfMappings(t), "_of_level_34": goldenStateOfWriters(t), "_of_deployments": goldenStateOfDeployments(t),
 		"_of_lag_bounds": goldenStateOfLagBounds(t), "_of_node_events": goldenStateOfNodeEvents(t),
+		"_of_limited_links": goldenStateOfLimitedLinks(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

@@ -110,7 +110,7 @@ func loadRecords(header *State, records []storedRecord) *State {
 func TestDigestCoversSnapshots(t *testing.T) {
 	t.Parallel()
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
-	m.store.publish(goldenStateOfLagBounds(t))
+	m.store.publish(goldenStateOfLimitedLinks(t))
 	m.index = m.store.Revision()
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})

@@ -33,6 +33,8 @@ func expiriesIn(s *State) string {
 				switch {
 				case e.Key != nil:
 					all = append(all, fmt.Sprint(e.Key.Name, " ", e.Time))
+				case e.Link.Child != "":
+					all = append(all, fmt.Sprint(e.Link, " ", e.Time))
 				case e.Group != "":
 					all = append(all, fmt.Sprint(e.Principal, " in ", e.Group, " ", e.Time))
 				case e.Role != nil:

@@ -72,12 +72,12 @@ func TestTargetsAndSources(t *testing.T) {
 // Stored expressions match these lines, so they never change.
 func TestLines(t *testing.T) {
 	for want, r := range map[string]Record{
-		"grant|user|anna|/a|role:x":           {Grant, "anna", "/a", "x", true},
-		"grant|everyone||/a|permission:x":     {Grant, base.Everyone, "/a", "x", false},
-		"grant|key|key:1|/a|permission:x":     {Grant, "key:1", "/a", "x", false},
-		"membership|group|group:a||group:b":   {Membership, "group:a", "", "group:b", false},
-		"membership|provided|anna||group:c/d": {Membership, "anna", "", "group:c/d", false},
-		"group|user|||group:a@/b":             {Group, "", "", "group:a@/b", false},
+		"grant|user|anna|/a|role:x":           {Kind: Grant, Principal: "anna", Resource: "/a", Name: "x", IsRole: true},
+		"grant|everyone||/a|permission:x":     {Kind: Grant, Principal: base.Everyone, Resource: "/a", Name: "x"},
+		"grant|key|key:1|/a|permission:x":     {Kind: Grant, Principal: "key:1", Resource: "/a", Name: "x"},
+		"membership|group|group:a||group:b":   {Kind: Membership, Principal: "group:a", Name: "group:b"},
+		"membership|provided|anna||group:c/d": {Kind: Membership, Principal: "anna", Name: "group:c/d"},
+		"group|user|||group:a@/b":             {Kind: Group, Name: "group:a@/b"},
 	} {
 		if got := strings.ReplaceAll(r.Line(), "\n", "|"); got != want {
 			t.Errorf("got %s, want %s", got, want)
