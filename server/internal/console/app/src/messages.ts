@@ -339,9 +339,6 @@ export interface DenialCause {
     permission: string;
     resource_uri: string;
     required_by: string;
-    /** The pass that the principal lacks, and where. */
-    pass?: string;
-    on: string;
     stop?: ResourceStop | null;
     event?: Event | null;
   };

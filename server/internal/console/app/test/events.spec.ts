@@ -61,6 +61,14 @@ const words: Record<string, string> = {
   'unlink a resource': 'Unlinked /docs/1 from /folders/1',
   'move a resource to another parent': 'Unlinked /docs/1 from /folders/1', // an example has only one change
   'remove a parent': 'Removed /folders/1 with its grants: Unlinked /docs/1 from /folders/1',
+  'link a resource for the holders of a pass': 'Linked /docs/1 to /folders/1 (for holders of doc.write)',
+  'link a resource up to a role': 'Linked /docs/1 to /folders/1 (up to reader)',
+  'link a resource with an expiry': 'Linked /docs/1 to /folders/1 (until 1 Jan 2100, 12:00)',
+  'limit a link': 'Unlinked /docs/1 from /folders/1',
+  'delete a limited link': 'Unlinked /docs/1 from /folders/1 (up to reader)',
+  'set the expiry of a link':
+    'Set the expiry of the link from /docs/1 to /folders/1 (up to reader) to 1 Jan 2100, 12:00',
+  'expire a link': 'Expired: the link from /docs/1 to /folders/1 (up to reader)',
   'set a display name': 'Set the display name of /docs/1 to Salaries',
   'change a display name': 'Changed the display name of /docs/1 from Salaries to Payroll',
   'remove a display name': 'Removed the display name Salaries from /docs/1',

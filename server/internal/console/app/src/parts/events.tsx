@@ -242,15 +242,18 @@ function Settings({ change }: { change: Change }) {
 
 export const isOfLink = (type: Change['type']) => type === 'LINK' || type === 'LIMITED_LINK';
 
+/** A Merged change can stand for two. Then before is a whole link, and not only its expiry. */
+type Merged = Change & { isReplacement?: boolean };
+
 /** withMoves merges the two changes of each move or change of limits, an unlink and then a link of one resource, into one update. */
 function withMoves(event: Event): Event {
-  const changes: Change[] = [];
+  const changes: Merged[] = [];
   for (const change of event.changes) {
     const last = changes.at(-1);
     const isSame = last?.resource_uri === change.resource_uri && last.project_name === change.project_name;
     if (isSame && last.action === 'UNLINKED' && !last.cause && change.action === 'LINKED') {
       const type = last.type === 'LIMITED_LINK' ? last.type : change.type;
-      changes[changes.length - 1] = { ...change, type, action: 'UPDATED', before: last.record };
+      changes[changes.length - 1] = { ...change, type, action: 'UPDATED', before: last.record, isReplacement: true };
     } else {
       changes.push(change);
     }
@@ -258,7 +261,7 @@ function withMoves(event: Event): Event {
   return { ...event, changes };
 }
 
-function linked(change: Change, hasEnded: boolean): ComponentChildren {
+function linked(change: Merged, hasEnded: boolean): ComponentChildren {
   const { action, resource_uri: uri, project_name: project, record, before } = change;
   const link = linkIn(uri, record);
   const previous = linkIn(uri, before);
@@ -280,7 +283,7 @@ function linked(change: Change, hasEnded: boolean): ComponentChildren {
         {limits}
       </>
     );
-  const newExpiry = isSameLink(link, previous) && moved(change, subject);
+  const newExpiry = (!change.isReplacement || isSameLink(link, previous)) && moved(change, subject);
   if (newExpiry) return newExpiry;
   if (link.parent_uri && link.parent_uri === previous.parent_uri)
     return (

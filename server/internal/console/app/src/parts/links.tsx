@@ -10,9 +10,10 @@ export const isLinked = (source: Pick<Source, 'links'>) => !!source.links?.lengt
 /** isLimited says whether a grant applies through a link with a pass or a role. */
 export const isLimited = (source: Pick<Source, 'links'>) => !!source.links?.some(hasLimits);
 
+/** The history has no name for a limit that belongs to another tenant. */
 const limitsOf = ({ holders_of: pass, up_to: role }: ResourceLink) => [
-  ...(pass != null ? [['for holders of ', <PermissionName name={pass} />]] : []),
-  ...(role != null ? [['up to ', <RoleName name={role} />]] : []),
+  ...(pass != null ? [['for holders of ', pass ? <PermissionName name={pass} /> : 'a hidden permission']] : []),
+  ...(role != null ? [['up to ', role ? <RoleName name={role} /> : 'a hidden role']] : []),
 ];
 
 /** Limits follows the ends of a link in a sentence, with its limits and its expiry. It is empty for a plain link. */

@@ -86,14 +86,11 @@ const principalOf = ({ facts }: DenialCause) => (facts.everyone ? everyone : fac
 function Grant({ cause }: { cause: DenialCause }) {
   const { can } = useSession();
   const [isOpen, setOpen] = useState(false);
-  const { pass, on, required_by: requiredBy } = cause.facts;
-  // A grant of the requested permission would bypass the restriction that the pass stands for.
-  const permission = pass || cause.facts.permission;
-  const uri = pass ? on : cause.facts.resource_uri;
+  const { permission, resource_uri: uri, required_by: requiredBy } = cause.facts;
   if (!can('principal.assignment.create')) return null;
   return (
     <>
-      <Button label={requiredBy || pass ? `Grant ${permission}` : 'Grant access'} onClick={() => setOpen(true)} />
+      <Button label={requiredBy ? `Grant ${permission}` : 'Grant access'} onClick={() => setOpen(true)} />
       {isOpen && (
         <GrantDialog
           principal={principalOf(cause)}
