@@ -76,6 +76,8 @@ func (c *Connection) adviseInCommands(explained *cli.Failure, request any) {
 		explained.Hint = "remit resource link RESOURCE --to NEW --from OLD moves a linked resource; remit resource show lists the links of one"
 	case "LINK_NOT_FOUND":
 		explained.Hint = "remit resource show lists the parents of a resource; omit --from to add a parent"
+	case "LINK_LIMITED":
+		explained.Hint = "remit resource link keeps the limits if the key can read them, which requires principal.assignment.get on the resource"
 	case "LINK_CYCLE":
 		explained.Hint = "a resource also inherits from those above its path; remit resource unlink removes a link of the cycle"
 	case mappedRecord:

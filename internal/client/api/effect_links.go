@@ -40,7 +40,7 @@ func (c *Connection) NoteLinked(cmd *cobra.Command, e *changesv1.Effect) {
 		if err != nil {
 			return
 		}
-		for _, link := range found.GetLinks() {
+		for _, link := range ListedLinks(found) {
 			if index.Covers(pattern, link.GetParentUri()) && !index.Covers(pattern, link.GetResourceUri()) {
 				cmd.PrintErrf("note: this also affects the resources that inherit from %s through links\n", cli.Name(link.GetParentUri()))
 				return

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
@@ -84,7 +85,11 @@ func appendPage(all, page protoreflect.Message) int {
 		}
 		return true
 	})
-	return rowsOf(page).Len()
+	rows := rowsOf(page).Len()
+	if links, ok := page.Interface().(*accessv1.ListLinksResponse); ok {
+		rows += len(links.GetLimitedLinks())
+	}
+	return rows
 }
 
 // Items returns the rows of a page. T is string, or a message type or an interface that it implements.

@@ -118,6 +118,14 @@ var eventWords = map[string]string{
 	"open a resource that a mapping keeps closed":    "withdrew from closing /docs/1, which a mapping keeps closed",
 	"start a principal whom a mapping keeps stopped": "withdrew from the stop of anna, which a mapping keeps",
 
+	"link a resource for the holders of a pass": "linked /docs/1 to /folders/1 for holders of doc.write",
+	"link a resource up to a role":              "linked /docs/1 to /folders/1 up to role reader",
+	"link a resource with an expiry":            "linked /docs/1 to /folders/1 until 2100-01-01T12:00:00Z",
+	"limit a link":                              "unlinked /docs/1 from /folders/1",
+	"delete a limited link":                     "unlinked /docs/1 from /folders/1 up to role reader",
+	"set the expiry of a link":                  "set the expiry of the link from /docs/1 to /folders/1 up to role reader to 2100-01-01T12:00:00Z",
+	"expire a link":                             "expired the link from /docs/1 to /folders/1 up to role reader",
+
 	"add a node":          "added node node4 (as a replica)",
 	"demote a node":       "demoted node node4 to a replica",
 	"download a snapshot": "downloaded a snapshot from node node4 (revision 7)",

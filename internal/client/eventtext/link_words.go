@@ -1,7 +1,9 @@
 package eventtext
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -9,7 +11,8 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// WithMoves merges each unlink that is followed by a link of the same resource into one change, with the old parent in Before.
+// WithMoves merges each unlink that is followed by a link of the same resource into one change, with the old link in Before.
+// That is a move, or a change of limits.
 func WithMoves(changes []*historyv1.Change) (merged []*historyv1.Change) {
 	for i, c := range changes {
 		if i == 0 || !isMove(changes[i-1], c) {
@@ -24,9 +27,10 @@ func WithMoves(changes []*historyv1.Change) (merged []*historyv1.Change) {
 }
 
 func isMove(first, second *historyv1.Change) bool {
+	was, is := first.GetRecord(), second.GetRecord()
+	isAnother := was.GetParentUri() != is.GetParentUri() || is.GetParentUri() != "" && limitWords(was) != limitWords(is)
 	return first.GetAction() == historyv1.Action_UNLINKED && second.GetAction() == historyv1.Action_LINKED &&
-		first.GetResourceUri() != "" && first.GetResourceUri() == second.GetResourceUri() && first.GetCause() == nil &&
-		first.GetRecord().GetParentUri() != second.GetRecord().GetParentUri()
+		first.GetResourceUri() != "" && first.GetResourceUri() == second.GetResourceUri() && first.GetCause() == nil && isAnother
 }
 
 // linkEnd names an end of a link. A tenant's view leaves out one that is not the tenant's.
@@ -37,15 +41,50 @@ func linkEnd(path string) string {
 	return cli.ShellWord(path)
 }
 
+// limitWords names the limits of a link, as in " for holders of page.pass up to role viewer". It is empty if there are none.
+func limitWords(r *historyv1.Record) (words string) {
+	if pass := r.GetHoldersOf(); pass != nil {
+		words += " for holders of " + cli.ShellWord(pass.GetName())
+	}
+	if role := r.GetUpTo(); role != nil {
+		words += " up to role " + cli.ShellWord(cmp.Or(role.GetName(), role.GetId())) // another tenant's role has no name
+	}
+	return words
+}
+
+// termWords adds the expiry.
+func termWords(r *historyv1.Record) string { return limitWords(r) + cli.AndUntil(r.GetUntil()) }
+
+// allTermWords also says if there are no limits, so that a reader sees when one is lifted.
+func allTermWords(r *historyv1.Record) string {
+	if limitWords(r) == "" {
+		return "without limits" + cli.AndUntil(r.GetUntil())
+	}
+	return strings.TrimSpace(termWords(r))
+}
+
+func linkName(c *historyv1.Change) string {
+	return fmt.Sprintf("the link from %s to %s%s", linkEnd(c.GetResourceUri()), linkEnd(c.GetRecord().GetParentUri()), limitWords(c.GetRecord()))
+}
+
 func linkWords(c *historyv1.Change) string {
-	child, parent := linkEnd(c.GetResourceUri()), linkEnd(c.GetRecord().GetParentUri())
-	if c.GetAction() == historyv1.Action_UNLINKED {
-		return fmt.Sprintf("unlinked %s from %s", child, parent)
+	now, before := c.GetRecord(), c.GetBefore()
+	child, parent := linkEnd(c.GetResourceUri()), linkEnd(now.GetParentUri())
+	switch {
+	case c.GetAction() == historyv1.Action_UNLINKED:
+		return fmt.Sprintf("unlinked %s from %s%s", child, parent, limitWords(now))
+	case c.GetAction() == historyv1.Action_UPDATED:
+		return movedEnd(c)
+	case before == nil:
+		return fmt.Sprintf("linked %s to %s%s", child, parent, termWords(now))
+	case before.GetParentUri() == now.GetParentUri():
+		return fmt.Sprintf("linked %s to %s %s instead of %s", child, parent, allTermWords(now), allTermWords(before))
 	}
-	if c.GetBefore() != nil {
-		return fmt.Sprintf("moved %s from %s to %s", child, linkEnd(c.GetBefore().GetParentUri()), parent)
+	moved := fmt.Sprintf("moved %s from %s to %s", child, linkEnd(before.GetParentUri()), parent)
+	if termWords(before) == termWords(now) {
+		return moved + termWords(now)
 	}
-	return fmt.Sprintf("linked %s to %s", child, parent)
+	return fmt.Sprintf("%s %s instead of %s", moved, allTermWords(now), allTermWords(before))
 }
 
 // displayNameWords is for a resource or a principal.

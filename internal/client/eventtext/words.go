@@ -166,6 +166,8 @@ func whatEnds(c *historyv1.Change) string {
 		return fmt.Sprintf("%s of %s on %s", changedRights(c), cli.Principal(c, cli.ShellWord), changedResource(c))
 	case historyv1.RecordType_MEMBERSHIP:
 		return fmt.Sprintf("the membership of %s in %s", cli.ShellWord(c.GetPrincipalId()), cli.ShellWord(c.GetRecord().GetName()))
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
+		return linkName(c)
 	}
 	return recordName(c, c.GetRecord())
 }
@@ -189,7 +191,7 @@ func whatChanged(c *historyv1.Change) string {
 	switch {
 	case isOfProvider(c):
 		return whatProviderChanged(c)
-	case c.GetType() == historyv1.RecordType_LINK:
+	case api.IsLinkType(c.GetType()):
 		return linkWords(c)
 	case c.GetType() == historyv1.RecordType_DISPLAY_NAME:
 		return displayNameWords(c, c.GetResourceUri())

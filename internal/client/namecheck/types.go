@@ -69,7 +69,9 @@ func checksOf(change *changesv1.Change) (checks []func(*fsm.Schema) *fsm.TypeErr
 			checks = append(checks, func(s *fsm.Schema) *fsm.TypeError { return CheckPath(s, path) })
 		}
 	}
-	if link, err := fsm.ParseLink(change.GetLinkResource().GetResourceUri(), change.GetLinkResource().GetParentUri()); err == nil {
+	child := cmp.Or(change.GetLinkResource().GetResourceUri(), change.GetPutLink().GetResourceUri())
+	parent := cmp.Or(change.GetLinkResource().GetParentUri(), change.GetPutLink().GetParentUri())
+	if link, err := fsm.ParseLink(child, parent); err == nil {
 		checks = append(checks, func(s *fsm.Schema) *fsm.TypeError { return s.CheckLinks(link) })
 	}
 	for _, text := range append(conditions.Required(required...), conditions.Unformat(change.GetSetRoleConditions().GetConditions())...) {

@@ -2,7 +2,6 @@
 package sources
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/internal/cli"
@@ -46,23 +45,36 @@ func Describe(c *api.Connection, s *accessv1.Source) string {
 	return text + Chain(s) + cli.AndUntil(s.GetUntil())
 }
 
-// Chain names the links of a source, as " via /a -> /b -> /c": each resource inherits from the next, by a link or by its path.
+// Chain names the links of a source, as " via /a -> /b -(up to role viewer)-> /c": each resource inherits from the next, by a link or by
+// its path.
 func Chain(s *accessv1.Source) string {
-	var names []string
+	var chain, last string
+	add := func(arrow, name string) {
+		switch {
+		case chain == "":
+			chain = " via " + name
+		case name != last:
+			chain += arrow + name
+		}
+		last = name
+	}
+	const plainArrow = " -> "
 	for _, link := range s.GetLinks() {
 		if link.GetParentUri() == "" {
-			names = append(names, "(hidden)")
+			add(plainArrow, "(hidden)")
+			continue
+		}
+		add(plainArrow, cli.Name(link.GetResourceUri()))
+		if api.HasLimits(link) {
+			add(" -("+strings.TrimSpace(api.LinkLimits(link))+")-> ", cli.Name(link.GetParentUri()))
 		} else {
-			names = append(names, cli.Name(link.GetResourceUri()), cli.Name(link.GetParentUri()))
+			add(plainArrow, cli.Name(link.GetParentUri()))
 		}
 	}
 	if s.GetMoreLinks() {
-		names = append(names, "…")
+		add(plainArrow, "…")
 	}
-	if len(names) == 0 {
-		return ""
-	}
-	return " via " + strings.Join(slices.Compact(names), " -> ")
+	return chain
 }
 
 // IsRedacted reports whether all sources of a holder are on linked resources that the caller cannot read.

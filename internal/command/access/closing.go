@@ -40,7 +40,8 @@ The command first shows who would lose access. Use --keep to name principals tha
 Their current access, including access through groups, links and grants to everyone, is copied to
 grants on the resource, with the same conditions and expiry and in the same transaction. In a
 terminal, you can also enter the names at the prompt. Required and reserved permissions that are
-granted to everyone are not copied. The command fails if a copy could bypass a stop on a linked parent.
+granted to everyone are not copied. The command fails if a copy could bypass a stop on a linked parent,
+or the limit of a link.
 
 A list request that has to exclude a closed resource fails unless the client sets
 accept_closed_resources.`,
@@ -276,6 +277,9 @@ func (cl *closing) keepSources(name string, h *accessv1.Holder) (found bool, err
 			continue
 		}
 		if len(s.GetLinks()) > 0 {
+			if err := cl.checkLimits(name, s); err != nil {
+				return false, err
+			}
 			if err := cl.checkStops(name, s); err != nil {
 				return false, err
 			}

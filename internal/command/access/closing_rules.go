@@ -18,7 +18,7 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-// This file keeps the copies that --keep makes from getting round stops and requirements.
+// This file keeps the copies that --keep makes from getting round stops, requirements and the limits of links.
 
 const grantInstead = "omit --keep, and run remit grant on the resource before you close it"
 
@@ -104,6 +104,18 @@ func (cl *closing) warnOfUncopied() {
 		cl.cmd.PrintErrf("hint: to grant that again there%s, run: %s\n", caveat, cl.c.Command("grant", nil, flags...))
 	}
 	cl.uncopied = nil
+}
+
+// checkLimits fails if a principal inherits a source through a link with limits: a copy on the resource would have none.
+func (cl *closing) checkLimits(name string, s *accessv1.Source) error {
+	if !slices.ContainsFunc(s.GetLinks(), api.HasLimits) {
+		return nil
+	}
+	return &cli.Failure{
+		Message: fmt.Sprintf("%s inherits %s, and a copy on %s would bypass the limit of that link, so nothing changed",
+			cli.Name(name), sources.Describe(cl.c, s), cli.Name(cl.uri)),
+		Hint: "omit " + cli.Name(name) + " from --keep, and run remit grant on the resource for the access that should remain",
+	}
 }
 
 // checkStops fails if a stop blocks a link through which a principal inherits a source: it would not block a copy on the resource. For a

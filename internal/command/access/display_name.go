@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/internal/client/namecheck"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 func newNameCommand(c *api.Connection) *cobra.Command {
@@ -120,7 +121,12 @@ whose grants you are allowed to read.`,
 }
 
 func resourceRow(r *accessv1.Resource) []string {
-	return []string{cli.Cell(r.GetResourceUri()), cli.Cell(shortName(r.GetDisplayName())), cli.CellList(r.GetParentUris())}
+	parents := cli.CellList(r.GetParentUris())
+	if len(r.GetLimitedLinks()) > 0 {
+		describe := func(link *permissionsv1.Link) string { return cli.Cell(link.GetParentUri()) + api.LinkTerms(link) }
+		parents = strings.Join(cli.Map(api.LinksOf(r), describe), ", ")
+	}
+	return []string{cli.Cell(r.GetResourceUri()), cli.Cell(shortName(r.GetDisplayName())), parents}
 }
 
 // shortName shortens a display name, since the longest one sets the width of every row. JSON has all of it.

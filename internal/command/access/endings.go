@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,6 +91,10 @@ func together(all []*accessv1.Ending) (joined []*ending) {
 // describe says what ends, and with which command it lasts longer. A key has none: there can only be a new one.
 func (e *ending) describe(c *api.Connection, until string) (what, extend string) {
 	switch {
+	case e.GetLink() != nil:
+		link := e.GetLink()
+		flags := slices.Concat([]string{"--to", link.GetParentUri()}, limitsOf(link).flags(), []string{"--until", until})
+		return api.DescribeLink(link), c.Command("resource link", []string{link.GetResourceUri()}, flags...)
 	case e.GetGroup() != "":
 		return "member of " + cli.Name(e.GetGroup()), c.Command("group add", []string{e.GetGroup(), e.GetPrincipalId()}, "--until", until)
 	case e.GetKeyName() != "":

@@ -39,6 +39,25 @@ func (e *explainer) chainLines(who *subject, uri, permission string, d *accessv1
 	return lines
 }
 
+// blockingLinkLines name the link whose limit blocks a grant. With a pass, its child is the restricted ancestor.
+func (e *explainer) blockingLinkLines(who *subject, permission string, blocking *accessv1.BlockingLink) []string {
+	link := blocking.GetLink()
+	if link == nil {
+		return nil
+	}
+	why := "that role does not have " + cli.Name(permission) + " without conditions"
+	if blocking.GetPassMissing() {
+		child := link.GetResourceUri()
+		restricted := withName(cli.Name(child), e.resourceNames([]string{child})[child])
+		why = fmt.Sprintf("%s does not have %s on %s", e.label(who), cli.Name(link.GetHoldersOf()), restricted)
+	}
+	lines := []string{"the " + api.DescribeLink(link) + " does not apply: " + why}
+	if source := blocking.GetSource(); source != nil {
+		lines = append(lines, "that limit blocks "+sources.Describe(e.c, source))
+	}
+	return lines
+}
+
 // resourceNames returns the display names of some resources, as far as the key may read them.
 func (e *explainer) resourceNames(uris []string) map[string]string {
 	ctx, cancel := api.Aside(e.cmd.Context())

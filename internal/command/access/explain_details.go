@@ -83,6 +83,7 @@ func (e *explainer) factLines(who *subject, permission, uri string, d *accessv1.
 	for _, unmet := range d.GetUnmetConditions() {
 		lines = append(lines, e.conditionLine(unmet))
 	}
+	lines = append(lines, e.blockingLinkLines(who, permission, d.GetBlockingLink())...)
 	lines = append(lines, e.chainLines(who, uri, cli.Name(permission), d)...)
 	if d.GetClosedOff() != nil {
 		lines = append(lines, "a closed resource blocks "+sources.Describe(c, d.GetClosedOff()))

@@ -39,8 +39,8 @@ ancestors and linked parents. --below lists the grants on a resource and everyth
 Access through groups is not listed, and requirements and stops are not applied. Use remit where to
 see a principal's effective access.
 
---ending lists the grants, memberships and API keys that expire by a given time, for all principals,
-soonest first.
+--ending lists the grants, memberships, links and API keys that expire by a given time, for all
+principals, soonest first.
 
 An empty --project lists grants in all projects that your key can read.`,
 		Example: `  remit grants usr_123

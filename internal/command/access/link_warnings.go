@@ -1,8 +1,6 @@
 package access
 
 import (
-	"slices"
-
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/internal/cli"
@@ -54,7 +52,7 @@ func hintAtMissingLink(c *api.Connection, cmd *cobra.Command, child, parent stri
 	case api.IsBelow(child, parent):
 		cmd.PrintErrf("hint: %s is below the path %s, so it inherits without a link, unless you close it with remit resource close\n",
 			cli.Name(child), cli.Name(parent))
-	case slices.Contains(peekAt(c, cmd, parent).GetParentUris(), child):
+	case len(linksTo(api.LinksOf(peekAt(c, cmd, parent)), child)) > 0:
 		cmd.PrintErrf("hint: %s is linked to %s: to remove that link, swap the two resources\n", cli.Name(parent), cli.Name(child))
 	}
 }

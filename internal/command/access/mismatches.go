@@ -152,6 +152,8 @@ func cause(c *api.Connection, m *usagev1.Mismatch) string {
 		return "a stop applies on " + on
 	case accessv1.DenialReason_REQUIREMENT_NOT_MET:
 		return "a requirement is not met on " + on
+	case accessv1.DenialReason_LINK_LIMITED:
+		return "the limit of a link blocks it on " + on
 	case accessv1.DenialReason_DENIAL_REASON_UNSPECIFIED:
 		if m.GetSource() != nil {
 			return sources.Describe(c, m.GetSource())

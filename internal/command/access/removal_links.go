@@ -5,6 +5,7 @@ import (
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
+	"github.com/remit-io/remit/internal/planner"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -21,13 +22,14 @@ func (r *removal) unlinked(c *api.Connection, cmd *cobra.Command, verb string) [
 	}
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	links, more := map[[2]string]bool{}, false
+	links, more := map[planner.Record]bool{}, false
 	for _, children := range []bool{false, true} {
 		found, err := api.Collect(ctx, api.First(countedLinks), c.Access().ListLinks, &accessv1.ListLinksRequest{
 			ProjectName: c.Project, ResourceUri: resource.GetResourceUri(), Children: children, IncludeBelow: true,
 		})
-		for _, l := range found.GetLinks() {
-			links[[2]string{l.GetResourceUri(), l.GetParentUri()}] = true
+		for _, l := range api.ListedLinks(found) {
+			record, _ := planner.LinkOf(l)
+			links[record] = true
 		}
 		more = more || err != nil || found.GetPagination().GetNextCursor() != ""
 	}

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,13 +21,16 @@ const describedAtOnce = 100
 // A shownResource is the output of remit resource show, which combines several responses.
 type shownResource struct {
 	namedResource
-	Type       string          `json:"type,omitempty"`
-	Closed     bool            `json:"closed"`
-	Parents    []namedResource `json:"parents"`
-	Children   []namedResource `json:"children"`
-	Stops      []shownStop     `json:"stops,omitempty"` // on the resource or above it
-	MoreStops  bool            `json:"more_stops,omitempty"`
-	Pagination struct {
+	Type     string          `json:"type,omitempty"`
+	Closed   bool            `json:"closed"`
+	Parents  []namedResource `json:"parents"`
+	Children []namedResource `json:"children"`
+	// The links that have limits or expire are apart, so that a script that does not know limits cannot mistake them for others.
+	LimitedParents  []limitedResource `json:"limited_parents,omitempty"`
+	LimitedChildren []limitedResource `json:"limited_children,omitempty"`
+	Stops           []shownStop       `json:"stops,omitempty"` // on the resource or above it
+	MoreStops       bool              `json:"more_stops,omitempty"`
+	Pagination      struct {
 		NextCursor string `json:"next_cursor"`
 	} `json:"pagination"`
 	Token string `json:"token"`
@@ -35,6 +39,23 @@ type shownResource struct {
 type namedResource struct {
 	URI  string `json:"resource_uri"`
 	Name string `json:"display_name"` // empty if there is none, or the caller may not read it
+}
+
+// A limitedResource is the other end of a link that has limits or expires.
+type limitedResource struct {
+	namedResource
+	HoldersOf string `json:"holders_of,omitempty"`
+	UpTo      string `json:"up_to,omitempty"`
+	Until     string `json:"until,omitempty"`
+	terms     string
+}
+
+func limitedBy(link *permissionsv1.Link, end namedResource) limitedResource {
+	r := limitedResource{namedResource: end, HoldersOf: link.GetHoldersOf(), UpTo: link.GetUpTo(), terms: api.LinkTerms(link)}
+	if link.Until != nil {
+		r.Until = link.Until.AsTime().Format(time.RFC3339Nano)
+	}
+	return r
 }
 
 type shownStop struct {
@@ -51,8 +72,9 @@ func newShowCommand(c *api.Connection) *cobra.Command {
 		SuggestFor: []string{"get", "describe", "parents", "children"},
 		Short:      "Show the display name, parents and linked children of a resource",
 		Long: `Shows the display name and type of a resource, whether it is closed, the stops on it or above it, the
-parents that it is linked to, and the children that are linked to it. --limit and --cursor apply to
-the children.
+parents that it is linked to, and the children that are linked to it, with the limits and expiry of
+each link. --limit and --cursor apply to the children. In JSON, links that have limits or expire are
+in limited_parents and limited_children.
 
 The resource also inherits from those above its path, and through their links. Use remit who to see
 all access to it.`,
@@ -87,7 +109,7 @@ all access to it.`,
 					closed = "yes, so it inherits nothing"
 				}
 				return cli.WriteFields(cmd.OutOrStdout(), cli.Named("Resource", r.URI), cli.Named("Name", r.Name), typeField, cli.Line("Closed", closed),
-					stopsField(c, stops), resourceField("Parents", r.Parents), resourceField("Children", r.Children))
+					stopsField(c, stops), resourceField("Parents", r.Parents, r.LimitedParents), resourceField("Children", r.Children, r.LimitedChildren))
 			})
 		})),
 	}
@@ -108,14 +130,13 @@ func readResource(ctx context.Context, c *api.Connection, uri string, children *
 		return nil, err
 	}
 	if len(found) == 0 {
-		return nil, &cli.Failure{Message: "you are not allowed to read " + cli.Name(uri), Hint: "it requires the admin permission principal.assignment.get there"}
+		return nil, notReadable(uri)
 	}
-	own, related := found[0], slices.Clone(found[0].GetParentUris())
-	for _, l := range children.GetLinks() {
-		related = append(related, l.GetResourceUri())
-	}
+	own := found[0]
+	related := slices.Concat(cli.Map(api.LinksOf(own), (*permissionsv1.Link).GetParentUri),
+		cli.Map(api.ListedLinks(children), (*permissionsv1.Link).GetResourceUri))
 	names := map[string]string{}
-	for part := range slices.Chunk(related, describedAtOnce) {
+	for part := range slices.Chunk(cli.Distinct(related), describedAtOnce) {
 		if found, err = read(part...); err != nil {
 			return nil, err
 		}
@@ -123,13 +144,22 @@ func readResource(ctx context.Context, c *api.Connection, uri string, children *
 			names[r.GetResourceUri()] = r.GetDisplayName()
 		}
 	}
-	named := make([]namedResource, len(related))
-	for i, uri := range related {
-		named[i] = namedResource{uri, names[uri]}
-	}
+	named := func(uri string) namedResource { return namedResource{uri, names[uri]} }
 	r := &shownResource{
 		namedResource: namedResource{own.GetResourceUri(), own.GetDisplayName()}, Closed: own.GetClosed(),
-		Parents: named[:len(own.GetParentUris())], Children: named[len(own.GetParentUris()):], Token: children.GetToken(),
+		Parents: []namedResource{}, Children: []namedResource{}, Token: children.GetToken(),
+	}
+	for _, parent := range own.GetParentUris() {
+		r.Parents = append(r.Parents, named(parent))
+	}
+	for _, link := range own.GetLimitedLinks() {
+		r.LimitedParents = append(r.LimitedParents, limitedBy(link, named(link.GetParentUri())))
+	}
+	for _, link := range children.GetLinks() {
+		r.Children = append(r.Children, named(link.GetResourceUri()))
+	}
+	for _, link := range children.GetLimitedLinks() {
+		r.LimitedChildren = append(r.LimitedChildren, limitedBy(link, named(link.GetResourceUri())))
 	}
 	r.Pagination.NextCursor = children.GetPagination().GetNextCursor()
 	return r, nil
@@ -143,12 +173,17 @@ func stopsField(c *api.Connection, stops sources.Stops) cli.Field {
 	return cli.Optional("Stopped", lines...)
 }
 
-func resourceField(label string, all []namedResource) cli.Field {
-	lines := make([]string, len(all))
-	for i, r := range all {
-		if lines[i] = cli.Name(r.URI); r.Name != "" {
-			lines[i] += " (" + cli.Cell(r.Name) + ")"
-		}
+func resourceField(label string, plain []namedResource, limited []limitedResource) cli.Field {
+	lines := cli.Map(plain, namedResource.line)
+	for _, r := range limited {
+		lines = append(lines, r.line()+r.terms)
 	}
 	return cli.Line(label, lines...)
+}
+
+func (r namedResource) line() string {
+	if r.Name == "" {
+		return cli.Name(r.URI)
+	}
+	return cli.Name(r.URI) + " (" + cli.Cell(r.Name) + ")"
 }

@@ -233,7 +233,7 @@ func describeRecord(stored *accessv1.StoredTypeError) string {
 		return name
 	case e.GetParentUri() != "":
 		return cli.Name(e.GetResourceUri()) + " to " + cli.Name(e.GetParentUri())
-	case kind == historyv1.RecordType_LINK:
+	case api.IsLinkType(kind):
 		return "from or to " + cli.Name(e.GetResourceUri())
 	case stored.GetName() != "" || stored.GetEveryone():
 		return name + " on " + cli.Name(e.GetResourceUri())

@@ -87,6 +87,7 @@ func undoneLines(c *api.Connection, answer *changesv1.UndoResponse, say prefixes
 type record struct {
 	kind                            historyv1.RecordType
 	id, principal, resource, target string
+	holdersOf, upTo                 string // the IDs of a link's limits
 }
 
 // selectRecords returns a copy of an event with the changes of some records. Each role or permission of a grant or a stop is one.
@@ -96,7 +97,12 @@ func selectRecords(event *historyv1.Event, isSelected func(record) bool) *histor
 	}
 	event = proto.CloneOf(event)
 	event.Changes = slices.DeleteFunc(event.Changes, func(c *historyv1.Change) bool {
-		r := record{c.Type, c.Id, cli.HolderOf(c), c.ResourceUri, c.GetRecord().GetParentUri()}
+		r := record{kind: c.Type, id: c.Id, principal: cli.HolderOf(c), resource: c.ResourceUri, target: c.GetRecord().GetParentUri()}
+		if c.Type == historyv1.RecordType_LIMITED_LINK { // one link changes its type with its expiry
+			r.kind = historyv1.RecordType_LINK
+			r.holdersOf = c.GetRecord().GetHoldersOf().GetId()
+			r.upTo = c.GetRecord().GetUpTo().GetId()
+		}
 		if c.Type == historyv1.RecordType_GROUP || c.Type == historyv1.RecordType_MEMBERSHIP {
 			r.target = c.GetRecord().GetName()
 		}
