@@ -18,7 +18,7 @@ func (e entry) record() planner.Record {
 	case e.isStop:
 		return planner.Record{Kind: planner.StoppedOn, Principal: e.principal, Resource: e.resource, Name: e.permission}
 	case e.parent != "":
-		return planner.Record{Kind: planner.Link, Resource: e.resource, Name: e.parent}
+		return e.limits.between(e.resource, e.parent)
 	case e.namesPrincipal():
 		return planner.Record{Kind: planner.PrincipalName, Principal: e.principal}
 	case e.name != "":
@@ -49,6 +49,10 @@ func changesFor(entries []entry) (changes []*changesv1.Change) {
 			d.Action = planner.Stop
 		case e.revoked:
 			d.Action, d.DisplayName = planner.Remove, ""
+		}
+		if e.parent != "" { // a link that expires takes other calls
+			d.Until = planner.ExpiryAt(e.until)
+			d.Stored = planner.ExpiryAt(e.stored)
 		}
 		change := d.Change()
 		if !e.until.IsZero() {

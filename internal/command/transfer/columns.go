@@ -23,12 +23,16 @@ const (
 
 	parent      field = "parent"
 	displayName field = "display_name"
+
+	limitedParent field = "limited_parent"
+	holdersOf     field = "holders_of"
+	upTo          field = "up_to"
 )
 
 var fields = []field{principal, role, permission, resource, group, until, everyone}
 
 // allFields adds those that only a table of links has. In other tables, such columns are unused.
-var allFields = slices.Concat(fields, []field{parent, displayName})
+var allFields = slices.Concat(fields, []field{parent, displayName, limitedParent, holdersOf, upTo})
 
 // usual has what people call the columns, in lower case and without blanks and signs.
 var usual = map[field][]string{
@@ -50,6 +54,10 @@ var usual = map[field][]string{
 	everyone:    {"everyone", "everybody"},
 	parent:      {"parent", "parents", "parenturi", "parentid", "parentpath", "parentfolder", "parentresource"},
 	displayName: {"displayname"},
+
+	limitedParent: {"limitedparent", "limitedparenturi"},
+	holdersOf:     {"holdersof"},
+	upTo:          {"upto"},
 }
 
 // lessUsual has names that count only if the table is incomplete without them: beside the usual ones, they often mean something else.
@@ -118,7 +126,7 @@ func (c *columns) Set(text string) error {
 	name, column, found := strings.Cut(text, "=")
 	if !found || !slices.Contains(allFields, field(name)) && !slices.Contains(namedQualifiers, field(name)) || strings.TrimSpace(column) == "" {
 		return errors.New("expected FIELD=COLUMN, such as principal=Login, where FIELD is principal, role, permission, resource, group, until, everyone, " +
-			"parent, display_name, from, effect, status or disabled")
+			"parent, display_name, limited_parent, holders_of, up_to, from, effect, status or disabled")
 	}
 	if c.named == nil {
 		c.named = map[field]string{}

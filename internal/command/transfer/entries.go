@@ -27,6 +27,7 @@ type entry struct {
 	stored                                       time.Time // the expiry that the grant has now, as far as that is known
 	// With one of these, it is instead a link or the display name of the resource or principal.
 	parent, name string
+	limits       *linkLimits // of a link
 }
 
 // A reader turns rows into entries.
@@ -108,7 +109,7 @@ func (r *reader) values(row table.Row, f field, split func(cell string) (items [
 			causes = append(causes, fmt.Sprintf("the %s is a spreadsheet error: %s", f.noun(), shortened(text)))
 		case strings.Contains(text, "E+") && shortenedNumber.MatchString(text):
 			causes = append(causes, fmt.Sprintf("the %s is a number that the spreadsheet has truncated: %s; format the column as text", f.noun(), shortened(text)))
-		case slices.Contains(noValue, text) && (!r.isExport || f == parent) && !r.names.exists(text, f):
+		case slices.Contains(noValue, text) && (!r.isExport || f == parent || f == limitedParent) && !r.names.exists(text, f):
 			return ""
 		}
 		return row.Cells[place]

@@ -61,7 +61,8 @@ formats have only the full names of scoped roles and groups, such as reviewer@/w
 
 A policy file also contains links and display names. In the tabular formats, they are a separate
 table, which --links writes, and the display names of principals are another (--principal-names).
-Only a policy file of the whole project contains resource types.
+If any link has limits or expires, the table of links also has the columns limited_parent,
+holders_of, up_to and until. Only a policy file of the whole project contains resource types.
 
 --backup reads from a snapshot file instead of a node (see remit snapshot save). Use it to recreate
 a deleted project; to restore one tenant, use remit restore. Provisioned users and groups have the
@@ -201,7 +202,9 @@ func saved(p *fsm.Project, below string, withDefinitions, linksOnly bool) pages 
 			e.Restriction.AddTo(page.Restrictions)
 			e.AddTo(page.Definitions)
 			e.AddOmittedTo(page)
-			if page.Rows = append(page.Rows, e.Rows...); len(page.Rows)+len(page.Definitions.Links)+len(page.Definitions.DisplayNames)+len(page.Definitions.PrincipalNames) >= exportPage {
+			page.Rows = append(page.Rows, e.Rows...)
+			d := page.Definitions
+			if len(page.Rows)+len(d.Links)+len(d.LimitedLinks)+len(d.DisplayNames)+len(d.PrincipalNames) >= exportPage {
 				if !yield(page, nil) {
 					return
 				}

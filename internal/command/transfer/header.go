@@ -150,7 +150,8 @@ func (m *match) has(some ...field) bool {
 // isComplete reports whether the columns and the flags say who has what.
 func (m *match) isComplete() bool {
 	if m.ofLinks {
-		return m.has(resource) && m.has(parent, displayName) || m.has(principal) && m.has(displayName) && !m.has(parent)
+		hasParent := m.has(parent, limitedParent)
+		return m.has(resource) && (hasParent || m.has(displayName)) || m.has(principal) && m.has(displayName) && !hasParent
 	}
 	if m.ofRoles {
 		return m.has(role) && m.has(permission)

@@ -97,6 +97,10 @@ these columns needs no flag. Existing parents are kept, unless you use --replace
 replaces links and display names instead of grants. A table with the columns principal and
 display_name sets the display names of principals.
 
+A link that has limits or expires has its parent in the column limited_parent instead, and at least
+one of holders_of, up_to and until. Such a table cannot have unknown columns. If a resource has a
+link to the same parent with other limits, list that link too, or replace it with --replace-below.
+
 A row that does not fit the project's resource types gets a warning or, if they are enforced, is invalid.
 So is a row whose record a mapping owns: --skip-bad imports the others.
 

@@ -73,7 +73,7 @@ func isExport(t *table.Table, ofLinks bool) bool {
 	if ofLinks && slices.Contains(t.Columns, string(principal)) {
 		all, required = nameColumns, nameColumns
 	} else if ofLinks {
-		all, required = linkColumns, linkColumns
+		all, required = limitedLinkColumns, linkColumns
 	}
 	n := len(t.Columns)
 	return n >= len(required) && n <= len(all) && slices.Equal(t.Columns, all[:n]) || t.IsJSON() && every(t.Columns, planner.SetOf(all).Has)

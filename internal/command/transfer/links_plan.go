@@ -20,9 +20,11 @@ import (
 type linkPlan struct {
 	below              string // the subtree that the file replaces, if any
 	hasLinks, hasNames bool   // what the file is about: only that is replaced
+	hasLimits          bool   // whether the file could list a link with limits
 	stored             storedLinks
 	owners             owners.Owners
 	graph              planner.Graph
+	listed             linkSet            // the links of the file
 	resources          map[string]listing // of the file
 	wantsAny           bool               // whether the file has anything in the replaced subtree
 
@@ -39,8 +41,8 @@ type listing struct {
 
 func newLinkPlan(below string, hasLinks, hasNames bool, mappings owners.Owners) linkPlan {
 	return linkPlan{
-		below: below, hasLinks: hasLinks, hasNames: hasNames, owners: mappings, resources: map[string]listing{},
-		Comparison: planner.Comparison{Desired: planner.NewState()}, stored: storedLinks{*stored.NewProject(), map[string][]string{}},
+		below: below, hasLinks: hasLinks, hasNames: hasNames, owners: mappings, listed: linkSet{}, resources: map[string]listing{},
+		Comparison: planner.Comparison{Desired: planner.NewState()}, stored: storedLinks{*stored.NewProject(), linkSet{}},
 	}
 }
 
@@ -49,14 +51,12 @@ func (p *linkPlan) replaces(uri string) bool { return p.below != "" && api.IsBel
 // load reads what is stored for the resources and parents of the file.
 func (p *linkPlan) load(ctx context.Context, c *api.Connection, client clients, resources []string) error {
 	err := p.stored.read(ctx, c, client, resources, p.below)
-	for child, parents := range p.stored.parents {
+	for child, links := range p.stored.links {
 		if p.replaces(child) {
-			parents = slices.DeleteFunc(slices.Clone(parents), func(parent string) bool {
-				return !p.owners.Keeps(planner.Record{Kind: planner.Link, Resource: child, Name: parent})
-			})
+			links = slices.DeleteFunc(slices.Clone(links), func(l parentLink) bool { return !p.owners.Keeps(l.from(child)) })
 		}
-		if len(parents) > 0 {
-			p.graph.Load(child, parents...)
+		if len(links) > 0 {
+			p.graph.Load(child, parentsOf(links)...)
 		}
 	}
 	return err
@@ -75,20 +75,8 @@ func (p *linkPlan) add(row linkRow) error {
 	listed := p.resources[row.resource]
 	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0, listed.removesName || row.removesName}
 	p.wantsAny = p.wantsAny || p.replaces(row.resource) && (len(added) > 0 || !p.hasLinks && row.name != "")
-	for _, uri := range added {
-		link, value := planner.Record{Kind: planner.Link, Resource: row.resource, Name: uri}, planner.Value{Until: planner.Never, Row: row.line}
-		if p.below != "" {
-			p.Desired.Records[link] = value
-		}
-		if !slices.Contains(p.stored.parents[row.resource], uri) {
-			p.linked = append(p.linked, &planner.Difference{Action: planner.Add, Record: link, Value: value})
-		}
-	}
-	for _, uri := range row.parents { // the graph has a mapping's links already
-		link := planner.Record{Kind: planner.Link, Resource: row.resource, Name: uri}
-		if p.replaces(row.resource) && p.owners.Keeps(link) {
-			p.Desired.Add(link, planner.Value{Until: planner.Never, Row: row.line})
-		}
+	for _, uri := range row.parents {
+		p.listed.add(row.limits.between(row.resource, uri), planner.ExpiryAt(row.until), row.line)
 	}
 	if earlier == "" && row.name != "" {
 		p.Desired.Names[row.resource] = planner.Label{Text: row.name, Row: row.line}
@@ -113,24 +101,88 @@ func (p *linkPlan) compare() (kept int) {
 		}
 		return p.hasNames && p.replaces(r.Resource) || p.Desired.Names[r.Resource].Text != "" || p.resources[r.Resource].removesName
 	}
-	for child, parents := range p.stored.parents {
-		for _, uri := range parents {
-			if r := (planner.Record{Kind: planner.Link, Resource: child, Name: uri}); p.Boundary(r) {
-				p.Stored.Put(r, nil)
+	extended := p.findNewLinks()
+	for child, links := range p.stored.links {
+		for _, l := range links {
+			if r := l.from(child); p.Boundary(r) {
+				p.Stored.Add(r, planner.Value{Until: l.until})
 			}
 		}
 	}
 	kept = keepMapped(p.Stored, p.Desired, p.owners, p.Boundary)
 	p.differences = p.Differences()
 	if p.below == "" {
-		p.differences = slices.Concat(p.linked, p.differences)
+		p.differences = slices.Concat(p.linked, extended, p.differences)
 	}
 	return kept
+}
+
+// findNewLinks sets linked, and returns the links that the file extends. If it replaces a subtree, it also fills the desired state. Outside
+// that subtree, it shortens no link.
+func (p *linkPlan) findNewLinks() (extended []*planner.Difference) {
+	for child, links := range p.listed {
+		for _, l := range links {
+			r, value := l.from(child), planner.Value{Until: l.until, Row: l.line}
+			stored := p.stored.links.until(r)
+			if p.replaces(child) || p.below != "" && l.until > stored {
+				p.Desired.Add(r, value)
+			}
+			if stored == 0 {
+				p.linked = append(p.linked, &planner.Difference{Action: planner.Add, Record: r, Value: value})
+			} else if l.until > stored {
+				extended = append(extended, &planner.Difference{Action: planner.Extend, Record: r, Value: value, Stored: stored})
+			}
+		}
+	}
+	byLine := func(a, b *planner.Difference) int { return a.Row - b.Row }
+	slices.SortStableFunc(p.linked, byLine)
+	slices.SortStableFunc(extended, byLine)
+	return extended
+}
+
+// checkOtherLinks fails if a link of the file is beside a stored one that has other limits, is not in the file, and stays. Access through
+// both adds up, so the row would either lift that link's limits, or seem to restrict the resource without doing so. A file that
+// cannot express limits does not replace such a link either.
+func (p *linkPlan) checkOtherLinks(place string) error {
+	var lines []int
+	var example planner.Record
+	for child, links := range p.listed {
+		for _, other := range p.stored.links[child] {
+			i := slices.IndexFunc(links, func(l parentLink) bool { return l.parent == other.parent })
+			if i < 0 || p.listed.until(other.from(child)) != 0 {
+				continue
+			}
+			isNew := p.stored.links.until(links[i].from(child)) == 0
+			if p.replaces(child) && (p.hasLimits || !isNew) {
+				continue
+			}
+			lines = append(lines, links[i].line)
+			if example.Resource == "" || other.from(child).Compare(example) < 0 {
+				example = other.from(child)
+			}
+		}
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	slices.Sort(lines)
+	return &cli.Failure{
+		Message: fmt.Sprintf("nothing changed: %s: the resource already has a link to that parent with other limits, such as %s",
+			places(place, slices.Compact(lines)), linkText(example)+cmp.Or(example.LimitsText(), " without limits")),
+		Hint: "to replace it, use --replace-below and a table with the column limited_parent; to add up the access through both, list both",
+	}
+}
+
+func linkText(link planner.Record) string {
+	return cli.Name(link.Resource) + " to " + cli.Name(link.Name)
 }
 
 // reviewLinks warns about the changes of links, and asks before it removes any.
 func (o *options) reviewLinks(cmd *cobra.Command, s *source) error {
 	p := &s.links
+	if err := p.checkOtherLinks(s.place); err != nil {
+		return err
+	}
 	p.warn(cmd, s.place)
 	p.warnOfEmptyParents(cmd, s.place)
 	if len(o.columns.templates[parent].columns()) > 0 {
@@ -153,7 +205,7 @@ func (p *linkPlan) warn(cmd *cobra.Command, place string) {
 		if p.stored.Has(closedMark(d.Resource)) {
 			closed = append(closed, d.Row)
 		}
-		if len(p.stored.parents[d.Resource]) > 0 && !p.replaces(d.Resource) {
+		if len(p.stored.links[d.Resource]) > 0 && !p.replaces(d.Resource) {
 			shared = append(shared, d.Row)
 		}
 	}
@@ -170,7 +222,7 @@ func (p *linkPlan) warn(cmd *cobra.Command, place string) {
 func (p *linkPlan) warnOfEmptyParents(cmd *cobra.Command, place string) {
 	var lines []int
 	for uri, listed := range p.resources {
-		if p.hasLinks && !listed.hasParent && len(p.stored.parents[uri]) > 0 && !p.replaces(uri) {
+		if p.hasLinks && !listed.hasParent && len(p.stored.links[uri]) > 0 && !p.replaces(uri) {
 			lines = append(lines, listed.line)
 		}
 	}
@@ -187,7 +239,7 @@ func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
 	var example string
 	for _, d := range p.linked {
 		_, isListed := p.resources[d.Name]
-		if !isListed && path.Dir(d.Name) == path.Dir(d.Resource) && len(p.stored.parents[d.Name]) == 0 && p.stored.Names[d.Name].Text == "" {
+		if !isListed && path.Dir(d.Name) == path.Dir(d.Resource) && len(p.stored.links[d.Name]) == 0 && p.stored.Names[d.Name].Text == "" {
 			lines, example = append(lines, d.Row), cmp.Or(example, d.Name)
 		}
 	}
@@ -199,10 +251,11 @@ func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
 
 // lines describes the changes for a dry run, whose effect omits those that change nobody's access.
 func (p *linkPlan) lines() []string {
-	link := func(d *planner.Difference) string { return cli.Name(d.Resource) + " to " + cli.Name(d.Name) }
+	link := func(d *planner.Difference) string { return linkText(d.Record) + d.LimitsText() + expiryText(d) }
 	name := func(d *planner.Difference) string { return cli.Name(d.Resource) + ": " + cli.Name(p.nameOf(d)) }
 	return slices.Concat(
 		fateLines(only(p.differences, planner.Link, planner.Remove), "would be removed", link),
+		fateLines(only(p.differences, planner.Link, planner.Shorten, planner.Extend), "would get a different expiry", link),
 		fateLines(p.linked, "would be added", link),
 		fateLines(only(p.differences, planner.DisplayName, planner.Remove), "would be removed", name),
 		fateLines(only(p.differences, planner.DisplayName, planner.Add, planner.Update), "would be set", name))

@@ -23,7 +23,7 @@ const maxDescribed = 100
 // storedLinks is what a project has for the resources of an import and their ancestors, as far as the key may read it.
 type storedLinks struct {
 	stored.Project
-	parents map[string][]string // the links, which would take much more memory in Records
+	links linkSet // in place of their records
 }
 
 // read reads some resources and, unless it is empty, the whole subtree that an import replaces. Otherwise it tries the subtree that has
@@ -48,7 +48,7 @@ func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client
 		Request: &changesv1.ExportRequest{
 			ProjectName: c.Project, ResourceUri: top, LinksOnly: true, AcceptRestrictions: true, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 		},
-		MaxPages: pages, Keep: s.index, OnRestart: func() { clear(s.parents) },
+		MaxPages: pages, Keep: s.index, OnRestart: func() { clear(s.links) },
 	})
 	for _, uri := range s.Restrictions.ClosedResources {
 		s.Put(closedMark(uri), nil)
@@ -56,10 +56,10 @@ func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client
 	return isComplete, err
 }
 
-// index is the filter that puts links into parents instead of the records.
+// index is the filter that keeps links apart from the other records.
 func (s *storedLinks) index(e *stored.Entry) bool {
 	if e.Kind == planner.Link {
-		s.parents[e.Resource] = append(s.parents[e.Resource], e.Name)
+		s.links.add(e.Record, e.Until, 0)
 	}
 	return e.Kind != planner.Link
 }
@@ -86,14 +86,14 @@ func (s *storedLinks) readAncestors(ctx context.Context, c *api.Connection, clie
 				return err
 			}
 			for _, r := range answer.Resources { // an incomplete export may have had them
-				delete(s.parents, r.ResourceUri)
+				delete(s.links, r.ResourceUri)
 				delete(s.Names, r.ResourceUri)
 			}
 			s.Take(stored.In(answer), s.index)
 		}
 		resources = nil
 		for _, uri := range level {
-			resources = append(resources, s.parents[uri]...)
+			resources = append(resources, parentsOf(s.links[uri])...)
 		}
 	}
 	return nil

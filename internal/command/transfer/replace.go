@@ -162,6 +162,7 @@ func (s *source) entryOf(d *planner.Difference) entry {
 		e.isStop, e.permission, e.revoked = true, d.Name, d.Action == planner.Start
 	case d.Kind == planner.Link:
 		e.line, e.parent = d.Row, d.Name
+		e.limits = limitsOf(d.Record)
 	case d.Kind == planner.DisplayName:
 		e.line, e.name = d.Row, s.links.nameOf(d)
 	case !e.revoked:
@@ -186,18 +187,23 @@ func grantLines(all []*planner.Difference) []string {
 		return some
 	}
 	line := func(d *planner.Difference) string {
-		text := cli.Holder(d.Principal).String() + ": " + d.Granted() + " on " + cli.Name(d.Resource)
-		if !d.Until.IsZero() {
-			return text + cli.AndUntil(timestamppb.New(d.Until.Time()))
-		} else if d.Action == planner.Extend {
-			return text + " without expiry"
-		}
-		return text
+		return cli.Holder(d.Principal).String() + ": " + d.Granted() + " on " + cli.Name(d.Resource) + expiryText(d)
 	}
 	return slices.Concat(
 		fateLines(append(only(all, planner.Grant, planner.Extend), byResource(planner.Shorten)...), "would get a different expiry", line),
 		fateLines(only(all, planner.Grant, planner.Add), "would be added", line),
 		fateLines(byResource(planner.Remove), "would be revoked", line))
+}
+
+// expiryText follows the description of a record with the expiry that it gets.
+func expiryText(d *planner.Difference) string {
+	if !d.Until.IsZero() {
+		return cli.AndUntil(timestamppb.New(d.Until.Time()))
+	}
+	if d.Action == planner.Extend {
+		return " without expiry"
+	}
+	return ""
 }
 
 // fateLines says what would happen to records of one kind, and names the first ones.

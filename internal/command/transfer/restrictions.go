@@ -53,8 +53,8 @@ func (d *dropped) add(page *changesv1.ExportResponse) {
 	for _, r := range page.GetDefinitions().GetDisplayNames() {
 		d.findPadded(r.ResourceUri, r.DisplayName)
 	}
-	for _, link := range page.GetDefinitions().GetLinks() {
-		d.findPadded(link.ResourceUri, link.ParentUri)
+	for _, link := range slices.Concat(page.GetDefinitions().GetLinks(), page.GetDefinitions().GetLimitedLinks()) {
+		d.findPadded(link.ResourceUri, link.ParentUri, link.GetUpTo())
 		if d.outside == "" && !index.Covers(d.below, link.ParentUri) {
 			d.outside = link.ParentUri
 		}

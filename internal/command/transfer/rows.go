@@ -51,6 +51,7 @@ func (o *options) readTable(c *api.Connection, cmd *cobra.Command, client client
 // open reads a table, and finds what its columns have.
 func (o *options) open(cmd *cobra.Command, content []byte) (*table.Table, *layout, error) {
 	o.file.IsHeader, o.file.Score = o.columns.isHeader, o.columns.score
+	o.file.NeedsValue = o.columns.isLimitKey
 	t, err := table.Read(content, o.file)
 	if unreadable, ok := errors.AsType[*table.Error](err); ok && unreadable.NoHeader && o.columns.hasOnlyLinks(unreadable.Header) {
 		o.columns.ofLinks = true

@@ -121,6 +121,9 @@ func (e entry) asRecorded(project string) fsm.Change {
 	} else if e.name != "" {
 		c.Action, c.Type, c.Name, c.Before.Name = fsm.Updated, fsm.TypeDisplayName, e.name, e.name // it may replace one as long
 	}
+	if e.limits != nil { // the history has them where a grant has its role and permission
+		e.role, e.permission = e.limits.upTo, e.limits.holdersOf
+	}
 	if e.role != "" {
 		c.Grant.Roles = []*fsm.Role{{Name: e.role}}
 	}

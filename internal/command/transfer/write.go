@@ -150,6 +150,10 @@ func (w *writer) count(applied *changesv1.ApplyResponse, entries int) {
 			w.changed += one(r.LinkResource.Changed == nil || *r.LinkResource.Changed)
 		case *changesv1.Result_UnlinkResource:
 			w.changed += one(r.UnlinkResource.Changed == nil || *r.UnlinkResource.Changed)
+		case *changesv1.Result_PutLink:
+			w.changed += one(r.PutLink.Changed == nil || *r.PutLink.Changed)
+		case *changesv1.Result_DeleteLink:
+			w.changed += one(r.DeleteLink.Changed == nil || *r.DeleteLink.Changed)
 		case *changesv1.Result_SetDisplayName:
 			w.changed += one(r.SetDisplayName.Changed == nil || *r.SetDisplayName.Changed)
 		case *changesv1.Result_SetPrincipalName:

@@ -29,16 +29,17 @@ var errNoObject = errors.New("is not a JSON object")
 // A jsonReader reads an object from each line. Each can have its names in another order.
 type jsonReader struct {
 	*Table
-	places map[string]int
-	buffer []byte
-	listed int // values in all lists
-	broken int // lines
+	needsValue func(key string) bool // or nil
+	places     map[string]int
+	buffer     []byte
+	listed     int // values in all lists
+	broken     int // lines
 }
 
 func (t *Table) readJSONLines(text string, o Options) error {
 	t.form = jsonLines
 	t.reserve(text)
-	r := &jsonReader{Table: t, places: map[string]int{}}
+	r := &jsonReader{Table: t, needsValue: o.NeedsValue, places: map[string]int{}}
 	var unreadable map[int]string
 	for rest, number := text, 1; rest != ""; number++ {
 		var line string
@@ -131,6 +132,9 @@ func (r *jsonReader) readObject(line string, row *Row) error {
 			continue
 		}
 		column := clip(scalar(key), maxName)
+		if r.needsValue != nil && isBlank(value) && r.needsValue(column) {
+			return fmt.Errorf("has no value for the key %q: give it one, or omit the key", excerpt(column))
+		}
 		if key = ""; value == "null" {
 			continue
 		}
@@ -153,6 +157,11 @@ func (r *jsonReader) readObject(line string, row *Row) error {
 		row.Cells = r.pad(row.Cells)
 	}
 	return nil
+}
+
+// isBlank reports whether a JSON value is null, or a string of nothing but spaces.
+func isBlank(value string) bool {
+	return value == "null" || value[0] == '"' && trim(scalar(value)) == ""
 }
 
 // readValue returns the cell for a value.

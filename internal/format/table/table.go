@@ -33,6 +33,8 @@ type Options struct {
 	// Score returns how many cells of a row are recognised as names of columns. It chooses Error.Header, and is also asked about single
 	// columns. It may be nil.
 	Score func(cells []string) int
+	// NeedsValue reports whether a line of JSON is invalid if it has this key with null or an empty value. It may be nil.
+	NeedsValue func(key string) bool
 	// Encoding of a text, such as windows-1252. By default, it is UTF-8. A byte order mark takes precedence.
 	Encoding string
 	// Separator between the values of a line. By default, it is the one with which there is a header.
