@@ -50,6 +50,10 @@ func dependencies(d difference) []subject {
 		return []subject{{kind: deletedByID, id: s.id}, inProject(deletedGroup, s.who)}
 	case kindMembership:
 		return []subject{inProject(deletedGroup, s.who), inProject(deletedGroup, s.on)}
+	case kindLink:
+		if s.role != (fsm.ID{}) { // its links go with it
+			return []subject{{kind: deletedByID, id: s.role}}
+		}
 	case kindRolePermission:
 		return append(inclusions(d.in, s), subject{kind: deletedByID, id: s.id})
 	case fsm.RestrictionDeletedUser:

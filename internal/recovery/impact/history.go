@@ -212,7 +212,14 @@ func (h *history) indexChange(c *fsm.Change) {
 		}
 		noteExpiry(fsm.KeyPrincipal(c.ID), "key "+c.Name)
 	case fsm.TypeLink:
-		h.note(inProject(kindLink, c.Parent, uri), c.Action)
+		s := inProject(kindLink, c.Parent, uri)
+		for r := range c.Records() {
+			s.id = r.Pass
+			s.role = r.ID
+		}
+		if !isUpdate {
+			h.note(s, c.Action)
+		}
 	case fsm.TypeResource:
 		h.note(inProject(fsm.RestrictionClosedResource, uri, ""), c.Action)
 	case fsm.TypePrincipal:

@@ -63,6 +63,11 @@ type auditRecord struct {
 	Reserved                 bool
 	TenantGrantable          bool `json:"tenant_grantable"`
 	Until                    time.Time
+
+	HoldersOf   string `json:"holders_of"`
+	HoldersOfID string `json:"holders_of_id"`
+	UpTo        string `json:"up_to"`
+	UpToID      string `json:"up_to_id"`
 }
 
 func (a *auditRecord) message() *historyv1.Record {
@@ -70,6 +75,12 @@ func (a *auditRecord) message() *historyv1.Record {
 	r.TenantGrantable = &a.TenantGrantable
 	if !a.Until.IsZero() {
 		r.Until = timestamppb.New(a.Until)
+	}
+	if a.HoldersOfID != "" {
+		r.HoldersOf = &historyv1.NamedRecord{Id: a.HoldersOfID, Name: a.HoldersOf}
+	}
+	if a.UpToID != "" {
+		r.UpTo = &historyv1.NamedRecord{Id: a.UpToID, Name: a.UpTo}
 	}
 	if a.Like != "" {
 		r.Like = &historyv1.NamedRecord{Name: a.Like}

@@ -51,8 +51,14 @@ func decide(c *historyv1.Change, set func(subject, planner.Expiry)) {
 		}
 	case historyv1.RecordType_MEMBERSHIP:
 		set(record(planner.Membership, name), until)
-	case historyv1.RecordType_LINK:
-		set(record(planner.Link, c.GetRecord().GetParentUri()), until)
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
+		link := record(planner.Link, c.GetRecord().GetParentUri())
+		link.HoldersOf = c.GetRecord().GetHoldersOf().GetId()
+		link.UpTo = c.GetRecord().GetUpTo().GetId()
+		set(link, until)
+		if c.Action == historyv1.Action_REQUESTED && c.Type == historyv1.RecordType_LINK && until == 0 {
+			set(extent(allBetween, link.Name, link.Resource), 0)
+		}
 	case historyv1.RecordType_RESOURCE:
 		set(record(planner.Closed, ""), until)
 	case historyv1.RecordType_PRINCIPAL:

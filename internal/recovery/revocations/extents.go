@@ -1,6 +1,7 @@
 package revocations
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/internal/client/api"
@@ -13,7 +14,7 @@ func extent(a aspect, principal, resource string) subject {
 }
 
 func (s subject) isExtent() bool {
-	return s.aspect == allAccess || s.aspect == allOnResource || s.aspect == grantsOn || s.aspect == grantsBelow
+	return s.aspect == allAccess || s.aspect == allOnResource || s.aspect == grantsOn || s.aspect == grantsBelow || s.aspect == allBetween
 }
 
 // extentsOf returns those that include a record.
@@ -38,6 +39,7 @@ func extentsOf(r planner.Record, usesScopes bool) (all []subject) {
 		addUpwards(allAccess, r.Principal, scope)
 		addUpwards(allOnResource, "", scope)
 	case planner.Link:
+		all = append(all, extent(allBetween, r.Name, r.Resource))
 		addUpwards(allOnResource, "", r.Resource)
 		addUpwards(allOnResource, "", r.Name)
 	case planner.Role, planner.Group:
@@ -66,18 +68,36 @@ func (p *projectPlan) addRemovalOfExtent(r planner.Record, usesScopes bool) {
 
 // isDecidedSince reports whether a lost change at or after a place is about a stored record.
 func (p *projectPlan) isDecidedSince(r planner.Record, since place) bool {
+	return slices.ContainsFunc(p.subjectsOf(r), func(s subject) bool {
+		return p.decisions[s].at.compare(since) >= 0 || p.loss.mapped[scopedSubject{p.scope, s}].compare(since) >= 0
+	})
+}
+
+// subjectsOf is the inverse of resolve: all that can stand for a stored record in the lost changes.
+func (p *projectPlan) subjectsOf(r planner.Record) (all []subject) {
 	s := subject{Record: r}
-	names := []string{r.Name}
 	if s.hasID() {
-		names = p.idsOf(r.Name, r.IsRole || r.Kind == planner.Role)
+		for _, id := range p.idsOf(r.Name, r.IsRole || r.Kind == planner.Role) {
+			s.Name = id
+			all = append(all, s)
+		}
+		return all
 	}
-	for _, name := range names {
-		s.Name = name
-		if p.decisions[s].at.compare(since) >= 0 || p.loss.mapped[scopedSubject{p.scope, s}].compare(since) >= 0 {
-			return true
+	passes, roles := []string{""}, []string{""}
+	if r.HoldersOf != "" {
+		passes = p.idsOf(r.HoldersOf, false)
+	}
+	if r.UpTo != "" {
+		roles = p.idsOf(r.UpTo, true)
+	}
+	for _, pass := range passes {
+		for _, role := range roles {
+			s.HoldersOf = pass
+			s.UpTo = role
+			all = append(all, s)
 		}
 	}
-	return false
+	return all
 }
 
 // idsOf is the inverse of nameOf: the ID of a role or permission, and those of the lost ones that it replaces.

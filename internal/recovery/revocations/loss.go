@@ -45,6 +45,8 @@ const (
 	// grantsOn are all grants of a principal on a pattern, and grantsBelow also those below it.
 	grantsOn
 	grantsBelow
+	// allBetween are all links from a resource to a parent. The history has a request to remove them as one for the link without limits.
+	allBetween
 	// unrecorded are the requests of an entry that had too many.
 	unrecorded
 	apiKey
@@ -184,6 +186,11 @@ func (l *loss) add(at place, organisation string, c *historyv1.Change) {
 	}
 	for _, named := range slices.Concat(c.Permissions, c.Roles, c.RemovedPermissions, c.RemovedRoles) {
 		l.names[named.Id] = named.Name
+	}
+	for _, limit := range []*historyv1.NamedRecord{c.GetRecord().GetHoldersOf(), c.GetRecord().GetUpTo()} {
+		if limit.GetName() != "" {
+			l.names[limit.Id] = limit.Name
+		}
 	}
 	if l.names[c.Id] = c.GetRecord().GetName(); c.GetRecord().GetLike() != nil {
 		l.splits[c.Record.Name] = c.Record.Like.Name

@@ -19,8 +19,10 @@ func (m maskedRecords) add(e *fsm.Entry) {
 		}
 		for r := range c.Records() {
 			one := c
-			one.Grant.Roles = slices.DeleteFunc(slices.Clone(c.Grant.Roles), func(x *fsm.Role) bool { return x.ID != r.ID })
-			one.Grant.Permissions = slices.DeleteFunc(slices.Clone(c.Grant.Permissions), func(x *fsm.Permission) bool { return x.ID != r.ID })
+			if c.Type != fsm.TypeLink { // whose role and permission are the limits of one record
+				one.Grant.Roles = slices.DeleteFunc(slices.Clone(c.Grant.Roles), func(x *fsm.Role) bool { return x.ID != r.ID })
+				one.Grant.Permissions = slices.DeleteFunc(slices.Clone(c.Grant.Permissions), func(x *fsm.Permission) bool { return x.ID != r.ID })
+			}
 			m[r.Hash(c.Project)] = &one
 		}
 	}
@@ -35,6 +37,27 @@ func (m maskedRecords) removedAgain(e *fsm.Entry) (all []*historyv1.Change) {
 	}
 	for hash := range e.NoOps() {
 		if c := m[hash]; c != nil {
+			all = append(all, events.ChangeMessage(c, nil))
+		}
+	}
+	return append(all, m.unlinkedAgain(e)...)
+}
+
+// unlinkedAgain returns the links with limits that a later removal of all links to their parent would have taken.
+func (m maskedRecords) unlinkedAgain(e *fsm.Entry) (all []*historyv1.Change) {
+	if e.Call != fsm.KindUnlinkResource && e.Call != fsm.KindTransaction {
+		return nil
+	}
+	noOps := slices.Sorted(e.NoOps())
+	if len(noOps) == 0 {
+		return nil
+	}
+	for _, c := range m {
+		if !c.IsLimitedLink() {
+			continue
+		}
+		between := fsm.Record{Type: fsm.TypeLink, Who: c.Parent, On: c.Grant.URI, ID: fsm.AnyLimits}
+		if _, found := slices.BinarySearch(noOps, between.Hash(c.Project)); found {
 			all = append(all, events.ChangeMessage(c, nil))
 		}
 	}

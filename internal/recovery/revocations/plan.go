@@ -168,6 +168,12 @@ func (p *projectPlan) describe(s subject) string {
 	if s.hasID() {
 		s.Name = p.loss.names[s.Name]
 	}
+	if s.HoldersOf != "" {
+		s.HoldersOf = cmp.Or(p.loss.names[s.HoldersOf], s.HoldersOf)
+	}
+	if s.UpTo != "" {
+		s.UpTo = cmp.Or(p.loss.names[s.UpTo], s.UpTo)
+	}
 	switch s.aspect {
 	case providerUser:
 		return "deactivate " + cli.Name(p.loss.names[s.part])
@@ -184,6 +190,8 @@ func (p *projectPlan) describe(s subject) string {
 		return fmt.Sprintf("revoke all grants of %s on %s", cli.Holder(s.Principal), cli.Name(s.Resource))
 	case grantsBelow:
 		return fmt.Sprintf("revoke all grants of %s on %s and below it", cli.Holder(s.Principal), cli.Name(s.Resource))
+	case allBetween:
+		return "remove all links from " + cli.Name(s.Resource) + " to " + cli.Name(s.Principal)
 	case unrecorded:
 		return "repeat the call, which had too many removals that found nothing to record them all"
 	case apiKey:
@@ -204,7 +212,7 @@ func (p *projectPlan) compare(subjects []subject) error {
 	for _, s := range subjects {
 		switch d := p.decisions[s]; s.aspect {
 		case providerUser:
-		case allAccess, allOnResource, grantsOn, grantsBelow:
+		case allAccess, allOnResource, grantsOn, grantsBelow, allBetween:
 			e := extent(s.aspect, s.Principal, s.Resource)
 			p.extents[e] = append(p.extents[e], d)
 		case apiKey:
@@ -277,6 +285,9 @@ func (p *projectPlan) obstacle(d *planner.Difference) string {
 
 // resolve returns a subject's record under its current name.
 func (p *projectPlan) resolve(s subject) (r planner.Record, exists bool) {
+	if s.HasLimits() {
+		return p.resolveLimits(s.Record)
+	}
 	if r = s.Record; !s.hasID() {
 		return r, true
 	}
@@ -290,6 +301,18 @@ func (p *projectPlan) resolve(s subject) (r planner.Record, exists bool) {
 	}
 	r.Name = name
 	return r, name != ""
+}
+
+// resolveLimits is resolve for a link. Without its pass or role it does not exist, and must not be taken for a link with fewer limits.
+func (p *projectPlan) resolveLimits(lost planner.Record) (link planner.Record, exists bool) {
+	link = lost
+	if lost.HoldersOf != "" {
+		link.HoldersOf, _ = p.nameOf(lost.HoldersOf, false)
+	}
+	if lost.UpTo != "" {
+		link.UpTo, _ = p.nameOf(lost.UpTo, true)
+	}
+	return link, len(link.LimitedBy()) == len(lost.LimitedBy())
 }
 
 func (p *projectPlan) isDeleted(permission string) bool {

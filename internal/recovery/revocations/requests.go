@@ -45,7 +45,7 @@ func (l *loss) applyRequests() {
 		d := l.requests[r]
 		old, isDecided := l.in(r.scope)[r.subject]
 		switch {
-		case r.aspect == unrecorded && len(l.except) == 0: // the changes have removed all that it did not find
+		case (r.aspect == unrecorded || r.aspect == allBetween) && len(l.except) == 0: // the changes have removed all that it did not find
 		case l.mapped[r.scopedSubject].compare(d.at) > 0:
 		case r.isExtent() && d.until != 0: // each covers other grants, so it must not replace another
 			r.part = d.until.String()

@@ -32,7 +32,7 @@ func TestRemovalsAfterAMistake(t *testing.T) {
 	t.Parallel()
 	const (
 		before = "grant cleo --role viewer --on /a; grant cleo --role viewer --on /a/b; grant cleo --role viewer --on /ab;" +
-			"grant --everyone --role viewer --on /a/c; resource link /a/d --to /e"
+			"grant --everyone --role viewer --on /a/c; resource link /a/d --to /e; resource link /a/f --to /e --holders-of write"
 		deleteRole, removeA, removeTenant = "role delete viewer --yes", "resource remove /a --yes", "resource remove /ws/1 --yes"
 		cleo                              = "remove grant of role viewer to cleo on "
 		membership                        = "remove membership of anna in group:eng@/ws/1"
@@ -49,6 +49,7 @@ func TestRemovalsAfterAMistake(t *testing.T) {
 		"granted again": {removeA, "revoke cleo --on /a --below --yes; revoke cleo --role viewer --on /a; grant cleo --role viewer --on /a", cleo + "/a/b"},
 		"resource":      {deleteRole, "resource remove /a/b --yes", cleo + "/a/b"},
 		"link":          {removeA, "resource unlink /a/d --from /e --yes", "remove link from /a/d to /e"},
+		"limited link":  {removeA, "resource unlink /a/f --from /e --yes", "remove link from /a/f to /e for holders of write"},
 		"member":        {"principal remove anna --yes", "group remove eng@/ws/1 anna --yes", membership},
 		"group": {removeTenant, "group delete eng@/ws/1 --yes",
 			"remove grant of role viewer to group:eng@/ws/1 on /ws/1; remove group:eng@/ws/1; " + membership},

@@ -91,6 +91,20 @@ func TestEachKindFromEachSource(t *testing.T) {
 		"renamed":  {cleo, "role update viewer --rename reader; revoke cleo --role reader --on /a", "remove grant of role viewer to cleo on /a"},
 		"members and links": {"resource link /a --to /b", "resource unlink /a --from /b --yes; group remove eng@/ws/1 anna --at 2097-01-01T00:00:00Z --yes",
 			"remove link from /a to /b; shorten membership of anna in group:eng@/ws/1 until 2097-01-01T00:00:00Z"},
+		"one of several links": {
+			"resource link /a --to /b; resource link /a --to /b --keep-other-links --holders-of write --up-to viewer",
+			"role update viewer --rename reader; resource unlink /a --from /b --holders-of write --up-to reader --yes",
+			"remove link from /a to /b for holders of write up to role viewer",
+		},
+		"limited links": {
+			"resource link /a --to /b; resource link /c --to /b --up-to viewer",
+			"resource link /a --to /b --from /b --holders-of write --yes; resource unlink /c --from /b --at 2097-01-01T00:00:00Z --yes",
+			"remove link from /a to /b; shorten link from /c to /b up to role viewer until 2097-01-01T00:00:00Z",
+		},
+		"link with a newer role": {
+			"resource link /a --to /b",
+			"role create new --permission read; resource link /a --to /b --keep-other-links --up-to new; resource unlink /a --from /b --up-to new --yes", "",
+		},
 		"restrictions": {"", "stop ben; stop --everyone --on /ws/1 --permission read --yes; resource close /ws/2/x --yes",
 			"close /ws/2/x; stop ben; stop everyone on /ws/1 for read"},
 		"rules": {"permission create paid", "permission update paid --reserved --yes; permission update read --add-requirement paid --add-requirement (mfa=true) --yes",

@@ -23,8 +23,8 @@ type access struct {
 	grantsOn  map[string][]planner.Record // by resource or pattern
 	wildcards map[string][]planner.Record // the grants on patterns, by principal
 	groups    map[string][]planner.Record // the memberships, by member
-	parents   map[string][]string
-	rights    map[string][]right // by role, once they have been needed
+	links     map[string][]planner.Record // by child
+	rights    map[string][]right          // by role, once they have been needed
 }
 
 // A place is a principal on a resource.
@@ -46,7 +46,7 @@ func newAccess(state planner.State, others planner.Roles) *access {
 			return others(name)
 		},
 		grantsAt: map[place][]planner.Record{}, grantsOf: map[string][]planner.Record{}, grantsOn: map[string][]planner.Record{},
-		wildcards: map[string][]planner.Record{}, groups: map[string][]planner.Record{}, parents: map[string][]string{},
+		wildcards: map[string][]planner.Record{}, groups: map[string][]planner.Record{}, links: map[string][]planner.Record{},
 		rights: map[string][]right{},
 	}
 	for r := range state.Records {
@@ -62,7 +62,7 @@ func newAccess(state planner.State, others planner.Roles) *access {
 		case planner.Membership:
 			a.groups[r.Principal] = append(a.groups[r.Principal], r)
 		case planner.Link:
-			a.parents[r.Resource] = append(a.parents[r.Resource], r.Name)
+			a.links[r.Resource] = append(a.links[r.Resource], r)
 		}
 	}
 	return a
@@ -121,16 +121,32 @@ func (a *access) holders(principal string) map[string]planner.Expiry {
 	return all
 }
 
-// ancestors returns a resource, and all that it inherits from.
+// ancestors returns a resource, and all that it inherits everything from, for good.
 func (a *access) ancestors(resource string) []string {
-	return planner.PostOrder([]string{resource}, func(uri string) []string {
+	return a.ancestorsThrough(resource, func(link planner.Record) bool {
+		return !link.HasLimits() && a.state.Records[link].Until == planner.Never
+	})
+}
+
+// possibleAncestors also follows the links that have limits or expire.
+func (a *access) possibleAncestors(resource string) []string {
+	return a.ancestorsThrough(resource, func(planner.Record) bool { return true })
+}
+
+func (a *access) ancestorsThrough(resource string, follows func(link planner.Record) bool) []string {
+	return planner.PostOrder([]string{resource}, func(uri string) (above []string) {
 		if a.state.Has(closedResource(uri)) {
 			return nil
 		}
-		if i := strings.LastIndexByte(uri, '/'); i > 0 {
-			return append(slices.Clip(a.parents[uri]), uri[:i])
+		for _, link := range a.links[uri] {
+			if follows(link) {
+				above = append(above, link.Name)
+			}
 		}
-		return a.parents[uri]
+		if i := strings.LastIndexByte(uri, '/'); i > 0 {
+			above = append(above, uri[:i])
+		}
+		return above
 	})
 }
 
@@ -203,7 +219,7 @@ func (a *access) coversUntil(r planner.Record, in *access) planner.Expiry {
 // coversLink reports whether all who would inherit access through a link have that access without it.
 func (a *access) coversLink(link planner.Record, t tenant) bool {
 	inherited := a.ancestors(link.Resource)
-	for _, uri := range a.ancestors(link.Name) {
+	for _, uri := range a.possibleAncestors(link.Name) {
 		if slices.Contains(inherited, uri) {
 			continue
 		}

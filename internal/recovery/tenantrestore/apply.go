@@ -135,7 +135,7 @@ func nextBatch(left []*planner.Difference, limit int) int {
 }
 
 func bytesOf(d *planner.Difference) int {
-	bytes := len(d.Principal) + len(d.Resource) + len(d.Name) + len(d.DisplayName) + referenceBytes
+	bytes := len(d.Principal) + len(d.Resource) + len(d.Name) + len(d.HoldersOf) + len(d.UpTo) + len(d.DisplayName) + referenceBytes
 	if role := d.Definition; role != nil {
 		for _, text := range slices.Concat(role.Permissions, role.Includes, role.Conditions, planner.Set{role.Description}) {
 			bytes += len(text) + referenceBytes
@@ -150,6 +150,9 @@ func (p *plan) changesFor(steps []*planner.Difference) ([]*changesv1.Change, []*
 	for _, change := range changes {
 		if grant := change.GetGrant(); len(grant.GetRoles()) == 1 && p.roleIDs[grant.Roles[0]] != "" {
 			grant.Roles[0] = p.roleIDs[grant.Roles[0]]
+		}
+		if link := change.GetPutLink(); p.roleIDs[link.GetUpTo()] != "" {
+			link.UpTo = new(p.roleIDs[link.GetUpTo()])
 		}
 	}
 	return changes, sources

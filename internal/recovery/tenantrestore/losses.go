@@ -95,7 +95,12 @@ func (b *builder) currentNames() currentNames {
 }
 
 func (n currentNames) of(records []*historyv1.NamedRecord) []string {
-	return cli.Map(records, func(r *historyv1.NamedRecord) string { return cmp.Or(n[r.Id], r.Name) })
+	return cli.Map(records, n.ofOne)
+}
+
+// ofOne falls back to the ID of a record without a name, so that only nil has none.
+func (n currentNames) ofOne(r *historyv1.NamedRecord) string {
+	return cmp.Or(n[r.GetId()], r.GetName(), r.GetId())
 }
 
 func (l *losses) noteUpdate(c *historyv1.Change, names currentNames) {
@@ -162,8 +167,12 @@ func recordsOf(c *historyv1.Change, names currentNames) (all []planner.Record) {
 		}
 	case historyv1.RecordType_MEMBERSHIP:
 		all = append(all, planner.Record{Kind: planner.Membership, Principal: c.PrincipalId, Name: c.GetRecord().GetName()})
-	case historyv1.RecordType_LINK:
-		all = append(all, planner.Record{Kind: planner.Link, Resource: c.ResourceUri, Name: c.GetRecord().GetParentUri()})
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
+		link := c.GetRecord()
+		all = append(all, planner.Record{
+			Kind: planner.Link, Resource: c.ResourceUri, Name: link.GetParentUri(),
+			HoldersOf: names.ofOne(link.GetHoldersOf()), UpTo: names.ofOne(link.GetUpTo()),
+		})
 	}
 	return all
 }

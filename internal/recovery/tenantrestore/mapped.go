@@ -114,6 +114,8 @@ func (b *builder) keepNeededByMapped() {
 			keepIncluded(b.now.Role(r.Name))
 		case r.Kind == planner.Membership:
 			keep(planner.Record{Kind: planner.Group, Name: r.Name})
+		case r.UpTo != "":
+			keep(planner.Record{Kind: planner.Role, Name: r.UpTo})
 		case r.IsRole:
 			keep(planner.Record{Kind: planner.Role, Name: r.Name})
 		}

@@ -14,7 +14,13 @@ import (
 func effectsOnOthers(c *planner.Comparison, steps []*planner.Difference, inbound []planner.Record, t tenant) (all []crossing) {
 	for _, d := range steps {
 		if d.Kind == planner.Link && !t.has(d.Name) {
-			all = append(all, crossing{Resource: d.Resource, Parent: d.Name, Unlinked: true})
+			link := crossingOf(d.Record)
+			link.isOutbound = true
+			link.Unlinked = d.Action == planner.Remove
+			if !link.Unlinked {
+				link.Changes = []plantext.Change{plantext.ChangeOf(d)}
+			}
+			all = append(all, link)
 		}
 	}
 	outbound := outboundLinks(c.Desired, t)
@@ -24,16 +30,21 @@ func effectsOnOthers(c *planner.Comparison, steps []*planner.Difference, inbound
 	s, byParent := newSpread(c, steps), map[string][]*planner.Difference{}
 	add := func(link planner.Record, steps []*planner.Difference) {
 		if len(steps) > 0 {
-			shown := plantext.ChangesOf(steps[:min(len(steps), maxCrossingChanges)])
-			all = append(all, crossing{
-				Resource: link.Resource, Parent: link.Name, Changes: shown, MoreChanges: len(steps) - len(shown), isOutbound: !t.has(link.Name),
-			})
+			affected := crossingOf(link)
+			affected.Changes = plantext.ChangesOf(steps[:min(len(steps), maxCrossingChanges)])
+			affected.MoreChanges = len(steps) - len(affected.Changes)
+			affected.isOutbound = !t.has(link.Name)
+			all = append(all, affected)
 		}
 	}
 	if len(outbound) > 0 {
 		passing := s.passingOn()
 		for _, link := range outbound {
-			add(link, passing[link.Resource])
+			affecting := passing[link.Resource]
+			if link.HasLimits() { // the tenant has its role, and the grants of its pass
+				affecting = s.inOrder(affecting, s.reaching(link.Resource))
+			}
+			add(link, affecting)
 		}
 	}
 	for _, link := range inbound {
@@ -65,6 +76,7 @@ const maxCrossingChanges = 100
 type spread struct {
 	steps     []*planner.Difference
 	parents   map[string][]string         // by resource
+	linkRoles map[string][]string         // by resource, those that limit its links
 	grants    map[string][]planner.Record // by pattern
 	wildcards []string                    // the patterns that have any
 	inside    map[node][]node             // the members of groups, and the roles that roles include
@@ -79,11 +91,15 @@ type node struct {
 
 func newSpread(c *planner.Comparison, steps []*planner.Difference) *spread {
 	s := &spread{steps: steps, parents: map[string][]string{}, grants: map[string][]planner.Record{}, inside: map[node][]node{}, stepsOf: map[node][]int{}}
+	s.linkRoles = map[string][]string{}
 	for _, side := range [...]planner.State{c.Stored, c.Desired} {
 		for r, v := range side.Records {
 			switch r.Kind {
 			case planner.Link:
 				s.parents[r.Resource] = append(s.parents[r.Resource], r.Name)
+				if r.UpTo != "" {
+					s.linkRoles[r.Resource] = append(s.linkRoles[r.Resource], r.UpTo)
+				}
 			case planner.Grant:
 				if s.grants[r.Resource] == nil && strings.Contains(r.Resource, index.Wildcard) {
 					s.wildcards = append(s.wildcards, r.Resource)
@@ -142,6 +158,15 @@ func (s *spread) passingOn() map[string][]*planner.Difference {
 	return all
 }
 
+// inOrder returns the steps that are in either list.
+func (s *spread) inOrder(some, others []*planner.Difference) []*planner.Difference {
+	isListed := map[*planner.Difference]bool{}
+	for _, d := range slices.Concat(some, others) {
+		isListed[d] = true
+	}
+	return slices.DeleteFunc(slices.Clone(s.steps), func(d *planner.Difference) bool { return !isListed[d] })
+}
+
 func (s *spread) reaching(resource string) (all []*planner.Difference) {
 	var found []int
 	seen := map[node]bool{}
@@ -160,6 +185,9 @@ func (s *spread) reaching(resource string) (all []*planner.Difference) {
 	})
 	for _, pattern := range append(patterns, ancestors...) {
 		visit(node{planner.Link, pattern})
+		for _, role := range s.linkRoles[pattern] {
+			visit(node{planner.Role, role})
+		}
 		for _, grant := range s.grants[pattern] {
 			if visit(node{planner.Group, grant.Principal}); grant.IsRole {
 				visit(node{planner.Role, grant.Name})

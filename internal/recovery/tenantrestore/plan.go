@@ -19,7 +19,7 @@ type plan struct {
 	report
 	desired planner.State
 	steps   []*planner.Difference // safe to interrupt after each
-	// roleIDs has those of the granted shared roles by name, so that a concurrent rename cannot substitute another.
+	// roleIDs has those of the shared roles of grants and links by name, so that a concurrent rename cannot substitute another.
 	roleIDs map[string]string
 	// readAt is when the tenant was read, with the token.
 	readAt time.Time
@@ -106,6 +106,7 @@ func (r *restore) plan(from *source) (*plan, error) {
 	p.steps = comparison.Order(comparison.Differences()).All()
 	p.OtherTenants = effectsOnOthers(comparison, p.steps, inbound, r.tenant)
 	b.noteSteps()
+	b.noteLiftedLimits()
 	b.noteRelays()
 	return p, nil
 }
@@ -168,7 +169,7 @@ func (b *builder) addRecords() {
 				b.desired.Add(r, v)
 			}
 		case planner.Link:
-			b.add(r, v, b.linkObstacle(r))
+			b.addLink(r, v)
 		case planner.Grant, planner.Membership:
 			b.addAccess(r, v)
 		}
@@ -351,7 +352,7 @@ func (b *builder) keepUntouched() {
 // noteOutside names what the source has around the tenant, and the cluster does not.
 func (b *builder) noteOutside(inbound []planner.Record) {
 	for link := range b.from.project.LinksTo(b.Tenant, fsm.Link{}) {
-		r := planner.Record{Kind: planner.Link, Resource: link.Child, Name: link.Parent}
+		r := linkRecord(b.from.project, link)
 		if _, exists := slices.BinarySearchFunc(inbound, r, planner.Record.Compare); !exists && !b.restore.tenant.has(link.Child) {
 			b.leaveOut(r, 0, crossesOver)
 		}

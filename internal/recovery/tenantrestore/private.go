@@ -25,12 +25,18 @@ var (
 func (b *builder) keepRemoved(lost *losses) {
 	// Without a history of the tenant's removal, nothing shows what was private then. To leave out all its links would break it.
 	isUnknown := b.from.isMove || b.isAbandoned && b.isHistoryShort && !lost.hasRemoval
+	limited := b.newerLimitedLinks()
 	for _, r := range sorted(b.desired) {
 		isPublic := r.Kind == planner.Grant && r.Principal == fsm.Everyone
 		if r.Kind != planner.Link && !isPublic {
 			continue
 		}
 		wanted := b.desired.Records[r].Until
+		if r.Kind == planner.Link && !b.now.Has(r) && limited[endsOf(r)] {
+			b.leaveOut(r, wanted, limitedSince)
+			b.limit(r, 0)
+			continue
+		}
 		left, isShown := lost.remains[r]
 		isReadmitted := b.Readmit && isUnknown && !isShown
 		if left.until >= wanted || isReadmitted {

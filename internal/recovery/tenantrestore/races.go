@@ -108,10 +108,11 @@ func (w *watch) check() error {
 func (w *watch) conflictsWith(event *historyv1.Event) bool {
 	for _, c := range event.Changes {
 		until := c.GetRecord().GetUntil()
+		isRemoval := c.Action == historyv1.Action_REVOKED || c.Action == historyv1.Action_UNLINKED
 		switch {
 		case !w.tenant.has(c.ResourceUri) && !w.tenant.hasScopeOf(c.GetRecord().GetName()):
 		case c.Type == historyv1.RecordType_RESOURCE_STOP: // a restore lifts none
-		case c.Action == historyv1.Action_REVOKED && until != nil && !until.AsTime().After(event.Time.AsTime()): // it expired
+		case isRemoval && until != nil && !until.AsTime().After(event.Time.AsTime()): // it expired
 		case planner.DirectionOfEvent(c).MayRemove,
 			c.Action == historyv1.Action_OPENED,                                          // restored grants would reach further than the preview showed
 			c.Action == historyv1.Action_UPDATED && c.Type == historyv1.RecordType_GROUP: // its description would be overwritten

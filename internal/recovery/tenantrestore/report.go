@@ -121,8 +121,10 @@ func (r readmission) String() string {
 
 // A crossing is a link between the tenant and another.
 type crossing struct {
-	Resource string `json:"resource"`
-	Parent   string `json:"parent"`
+	Resource  string `json:"resource"`
+	Parent    string `json:"parent"`
+	HoldersOf string `json:"holders_of,omitempty"`
+	UpTo      string `json:"up_to,omitempty"`
 	// Unlinked says that the parent is outside, and the restore removes the link. Otherwise the changes affect what is inherited through it.
 	Unlinked    bool              `json:"unlinked,omitempty"`
 	Changes     []plantext.Change `json:"changes,omitempty"`
@@ -131,15 +133,20 @@ type crossing struct {
 	isOutbound bool // the parent is outside, and not the resource
 }
 
+func crossingOf(link planner.Record) crossing {
+	return crossing{Resource: link.Resource, Parent: link.Name, HoldersOf: link.HoldersOf, UpTo: link.UpTo}
+}
+
 func (c crossing) lines() []string {
 	const shown = 10
 	resource, parent := cli.Name(c.Resource), cli.Name(c.Parent)
+	limits := planner.Record{HoldersOf: c.HoldersOf, UpTo: c.UpTo}.LimitsText()
 	if c.Unlinked {
-		return []string{"those who have access to " + parent + " no longer inherit it on " + resource}
+		return []string{"those who have access to " + parent + " no longer inherit it on " + resource + limits}
 	}
-	lines := []string{resource + " inherits from " + parent + ", which these changes affect:"}
+	lines := []string{resource + " inherits from " + parent + limits + ", which these changes affect:"}
 	if c.isOutbound {
-		lines[0] = "those who have access to " + parent + " inherit it through " + resource + ", and these changes affect where:"
+		lines[0] = "those who have access to " + parent + " inherit it through " + resource + limits + ", and these changes affect where:"
 	}
 	for _, change := range c.Changes[:min(len(c.Changes), shown)] {
 		lines = append(lines, "  "+change.String())

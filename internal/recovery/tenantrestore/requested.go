@@ -58,6 +58,8 @@ func (all requestedRemovals) covers(r planner.Record) bool {
 		return all[removalAt(historyv1.CauseType_GRANTS_REVOKED, r.Principal, r.Resource)] ||
 			all.hasAtOrAbove(historyv1.CauseType_GRANTS_REVOKED_BELOW, r.Principal, r.Resource) ||
 			all.hasAtOrAbove(historyv1.CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE, r.Principal, r.Resource)
+	case planner.Link: // the history has the removal of all links to a parent as that of the one without limits
+		return all[requestedRemoval{record: endsOf(r)}]
 	case planner.Membership:
 		return all.hasAtOrAbove(historyv1.CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE, r.Principal, api.ScopeInName(r.Name))
 	}

@@ -190,6 +190,13 @@ func (s *source) used(now planner.Expiry) (roles, permissions planner.Set) {
 			named = append(named, r.Name)
 		case r.Kind == planner.Grant || r.Kind == planner.StoppedOn && r.Name != "":
 			permissions = append(permissions, r.Name)
+		case r.Kind == planner.Link:
+			if r.HoldersOf != "" {
+				permissions = append(permissions, r.HoldersOf)
+			}
+			if r.UpTo != "" {
+				named = append(named, r.UpTo)
+			}
 		}
 	}
 	for _, name := range planner.Roles(s.definitionThen).IncludedFirst(planner.SetOf(named)) {

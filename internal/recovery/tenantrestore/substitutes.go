@@ -23,16 +23,17 @@ func (b *builder) keepSubstitutes(then *access) {
 	b.noteLockedOut(newer, then)
 }
 
-// keepSubstituteLinks keeps a resource under the parent to which it has been moved, if that parent is the more private one.
+// keepSubstituteLinks keeps a link that has been limited since. It also keeps a resource under the parent to which it has been moved, if that
+// parent is the more private one.
 func (b *builder) keepSubstituteLinks(newer []planner.Record, then *access) {
+	isCut := func(link planner.Record) bool { return !b.desired.Has(link) }
 	for _, r := range newer {
-		if r.Kind != planner.Link {
+		if r.Kind != planner.Link || !slices.ContainsFunc(then.links[r.Resource], isCut) {
 			continue
 		}
-		isCut := func(parent string) bool {
-			return !b.desired.Has(planner.Record{Kind: planner.Link, Resource: r.Resource, Name: parent})
-		}
-		if slices.ContainsFunc(then.parents[r.Resource], isCut) && b.restore.tenant.has(r.Name) && then.coversLink(r, b.restore.tenant) {
+		if until := then.passesOnUntil(r); until > 0 {
+			b.keepSubstitute(r, until)
+		} else if b.restore.tenant.has(r.Name) && then.coversLink(r, b.restore.tenant) {
 			b.keepSubstitute(r, planner.Never)
 		}
 	}
@@ -122,6 +123,8 @@ func (b *builder) keepSubstitute(r planner.Record, until planner.Expiry) {
 	var roles []string
 	if r.IsRole {
 		roles = []string{r.Name}
+	} else if r.UpTo != "" {
+		roles = []string{r.UpTo}
 	} else if r.Kind == planner.Role {
 		roles = v.Definition.Includes
 	}
