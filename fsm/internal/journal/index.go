@@ -313,11 +313,13 @@ func nameIn(content []byte) []byte {
 	return nil
 }
 
-// parentIn returns the parent in the encoded Content of a link, which has no other field.
-func parentIn(content []byte) []byte {
+// parentIn returns the parent in the encoded Content of a link. It is the last field, after any expiry.
+func parentIn(content []byte) (parent []byte) {
 	r := fieldReader{rest: content}
-	_, _, text := r.next()
-	return text
+	for n, _, text := r.next(); n != 0; n, _, text = r.next() {
+		parent = text
+	}
+	return parent
 }
 
 // addScope adds the scope of a name that has the form of a scoped one, and reports whether it has.
