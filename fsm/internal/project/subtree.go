@@ -70,7 +70,7 @@ func (s *Subtree) Principals(p *Project, after string) iter.Seq[string] {
 	return following(s.principals, after, func(name string) string { return name })
 }
 
-// Permissions yields those that the grants, stops and Roles refer to, and all that these require, starting after the given name.
+// Permissions yields those that the grants, stops, links and Roles refer to, and all that these require, starting after the given name.
 func (s *Subtree) Permissions(p *Project, after string) iter.Seq[*Permission] {
 	if s.IsLarge(p) {
 		return p.Permissions(after)
@@ -78,7 +78,8 @@ func (s *Subtree) Permissions(p *Project, after string) iter.Seq[*Permission] {
 	return following(s.permissions, after, func(x *Permission) string { return x.Name })
 }
 
-// Roles yields those that are scoped in the subtree or granted there, and those that they include, in the order of Project.Roles.
+// Roles yields those that are scoped in the subtree, granted there or limit its links, and those that they include, in the order of
+// Project.Roles.
 func (s *Subtree) Roles(p *Project, after string) iter.Seq[*Role] {
 	order := p.roles.order
 	if s.IsLarge(p) {
@@ -189,6 +190,9 @@ func (s *surveyor) collect(uri string) map[string]bool {
 			s.addItems([]number{permission.number})
 		}
 	}
+	if !s.addLimits(uri) {
+		return nil
+	}
 	for role := range s.RolesIn(uri, "") {
 		if s.addItems([]number{role.number}); s.left < 0 {
 			return nil
@@ -200,6 +204,25 @@ func (s *surveyor) collect(uri string) map[string]bool {
 		}
 	}
 	return principals
+}
+
+// addLimits notes the passes and roles of the links in a subtree, and reports whether the survey can continue.
+func (s *surveyor) addLimits(uri string) bool {
+	if !s.HasLimitedLinks() {
+		return true
+	}
+	for link := range s.visible(s.links.LimitedFrom(uri, Link{})) {
+		if !s.count(LookSteps) {
+			return false
+		}
+		if pass, ok := link.Limits.Pass(); ok {
+			s.addItems([]number{pass})
+		}
+		if role, ok := link.Limits.Role(); ok {
+			s.addItems([]number{role})
+		}
+	}
+	return true
 }
 
 // addItems notes permissions and roles, with all that the roles refer to and the permissions require.
