@@ -224,11 +224,12 @@ func (b *batch) unlink(scope Scope, p *project.Draft, links []Link) {
 
 func (b *batch) linksChanged(action Action, scope Scope, p *project.Draft, links []Link) {
 	for _, link := range links {
-		if p.IsHiddenLink(link) { // it went with its role
-			continue
-		}
 		c := linkChange(p.View, link)
 		c.Action, c.Scope = action, scope
+		if p.IsHiddenLink(link) { // it went with its role, so only an undo needs to know
+			b.hideLink(p, c, link)
+			continue
+		}
 		c.Escalation = action == Linked && p.SensitiveCount() > 0
 		b.changed(c)
 	}

@@ -112,6 +112,15 @@ func (b *batch) hide(p *project.Draft, c Change, numbers []number) {
 	}
 }
 
+// hideLink records the change of a link whose role is deleted, if that is kept.
+func (b *batch) hideLink(p *project.Draft, c Change, link Link) {
+	role, _ := link.Limits.Role()
+	b.addDeleted(p, &c.Grant, []number{role})
+	if len(c.Grant.Roles) > 0 {
+		b.hidden.Add(c, len(b.changes))
+	}
+}
+
 // hideRoleChange records the deleted permissions and roles that a role has gained and lost.
 func (b *batch) hideRoleChange(scope Scope, p *project.Draft, old, role *Role) {
 	onlyIn := func(one, other *Role) (g Grant) {

@@ -39,6 +39,21 @@ func describeLink(r fsm.Record) string {
 	return fmt.Sprintf("the %s from %q to %q", kind, r.On, r.Who)
 }
 
+// dropHiddenLinks leaves out the links that would return while their role is deleted, as it was before the selected changes. No command
+// can name them, and they would give nothing.
+func (p *Plan) dropHiddenLinks() {
+	for _, t := range p.all {
+		u := t.unit
+		if t.Type != fsm.TypeLink || t.ID == (fsm.ID{}) || u == nil || u.stays || !u.gives() || p.definitions[t.ID] || p.existsLater(t.ID) {
+			continue
+		}
+		u.want = u.have
+		if p.Warning == "" {
+			p.Warning = fmt.Sprintf("%s is not restored, because its role is deleted: if you undelete that role, link it again", u.describe())
+		}
+	}
+}
+
 // separateRemovals takes a removal out of the unit that restores the parents of a resource, if the undo deletes or undeletes its pass or
 // role. It has to precede the deletion, and must not be held back once the role has returned.
 func (p *Plan) separateRemovals() {

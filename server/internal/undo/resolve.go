@@ -104,6 +104,7 @@ func (p *Plan) resolve() {
 			t.unit = p.unitOf(t, p.fold(t, t.head))
 		}
 	}
+	p.dropHiddenLinks()
 	p.joinLinks()
 	for p.keepUnmet() { // a permission that stays deleted can be required by others
 	}
