@@ -86,6 +86,7 @@ func (s *Service) GetUserPermissionsAndRolesOnResource(ctx context.Context, req 
 		return resp, w.Err()
 	}
 	weight := 0
+	inherited := &inheritance{View: v, principal: req.UserId, uri: uri, ancestors: map[*fsm.Permission][]string{}}
 	for a := range v.Project.WithRedaction(c.Redaction(v.Project)).Reaching(req.UserId, uri) {
 		if a.URI == uri {
 			continue
@@ -96,10 +97,11 @@ func (s *Service) GetUserPermissionsAndRolesOnResource(ctx context.Context, req 
 		if err := w.Err(); err != nil { // then the weight is too low
 			return nil, err
 		}
-		for _, p := range v.GrantedPermissions(a) {
+		permissions, roles := inherited.messages(a)
+		for _, p := range permissions {
 			resp.InheritedPermissions = append(resp.InheritedPermissions, &permissionsv1.InheritedPermission{Permission: p, InheritedFrom: c.ShowPattern(a.URI)})
 		}
-		for _, r := range v.GrantedRoles(a) {
+		for _, r := range roles {
 			resp.InheritedRoles = append(resp.InheritedRoles, &permissionsv1.InheritedRole{Role: r, InheritedFrom: c.ShowPattern(a.URI)})
 		}
 	}
