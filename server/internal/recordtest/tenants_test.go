@@ -127,6 +127,9 @@ func (r *run) tenants() error {
 	if want.Record != nil {
 		paths = append(paths, want.Record.ParentUri)
 	}
+	if want.Before != nil {
+		paths = append(paths, want.Before.ParentUri)
+	}
 	if cause := want.Cause; cause.GetType() == historyv1.CauseType_RESOURCE_MOVED || cause.GetType() == historyv1.CauseType_RESOURCE_REMOVED {
 		paths = append(paths, &cause.From, &cause.To)
 	}
