@@ -224,6 +224,25 @@ test('closing copies nothing past a limit, and keeps the expiry of a link', asyn
   await expect(region(page, 'Links to remove').locator('li')).toContainText(['(until ', '(up to reader)']);
 });
 
+test('an escalation says whether its link still has the same limits', async ({ node, page }) => {
+  const limits = { up_to: 'payer' };
+  const share = put(plans, '/ws/7/team/audit', limits);
+  const { project, change } = await setUp(
+    node,
+    { create_permission: { name: 'page.pay', sensitive: true } },
+    { create_role: { name: 'payer', permissions: ['page.pay'] } },
+  );
+  await change(share);
+  await signIn(page, node, `/console/escalations?project=${project}`);
+  const state = page.locator('ol.events > li', { hasText: '(up to payer)' }).locator('.tag');
+  await expect(state).toHaveText('still linked');
+  await change(
+    put(plans, '/ws/7/team/audit', { up_to: 'reader', previous: { parent_uri: '/ws/7/team/audit', ...limits } }),
+  );
+  await press(page, 'Refresh');
+  await expect(state).toHaveText('still linked, with other limits');
+});
+
 test('a tenant limits its links, sees its shares, and reviews them', async ({ node, page }) => {
   const { project, at, stored, change } = await setUp(
     node,
