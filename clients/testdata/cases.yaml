@@ -577,7 +577,7 @@
     - {<<: *pages, actor: ben, want: [/page/1, /page/2]}
     - {op: check, principal: ben, permission: read, resource: /comment, parents: [/page/2], want: true}
     - {op: check, principal: ben, permission: read, resource: /comment, parents: [/page/3], want: false}
-    - {op: list_filter, principal: ben, permission: read, resource: "/comment/{id}", parents: ["/page/{page:int}"], want: ["1", "2"]}
+    - {op: list_filter, principal: ben, permission: read, resource: "/comment/{id:int}", parents: ["/page/{page:int}"], want: ["1", "2"]}
     - &why {op: explain_links, principal: anna, permission: read, resource: /page/2, want: ["/page/2|/page/1|||", "/page/1|/space|pass||"]}
     - {<<: *why, principal: carl, resource: /page/3, want: ["PASS_MISSING|/page/1|/space|pass", "/page/1|/space|pass||", "true"]}
     - {op: revoke, changes: [{kind: revoke, principal: "group:hr", resource: /page/1, permissions: [pass]}], want: a token}
