@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import org.junit.jupiter.api.Test;
+import permio.permissions.v1.Permissions.CreateRoleRequest;
 import permio.permissions.v1.Permissions.Link;
 
 /** What the shared cases cannot show about limited links. */
@@ -44,12 +45,14 @@ class LimitedLinksTest {
 
   @Test
   void aLinkFromAnExplanationCanBeDeleted() {
-    String issue = "/ws/145/issue/1";
-    String team = "/ws/145/team/a";
-    Subject anna = Subject.of("user:145");
-    LinkLimits limits = LinkLimits.upTo(Types.Roles.READER);
+    String issue = "/ws/73/issue/1";
+    String team = "/ws/73/team/a";
+    Subject anna = Subject.of("user:73");
+    LinkLimits limits = LinkLimits.upTo("guest");
+    var guest = CreateRoleRequest.newBuilder().setName("guest").addPermissions("issue.read");
     remit.transaction()
-        .add(Changes.grantPermission("user:145", "issue.read", team), Changes.grantPermission("user:145", "issue.edit", team))
+        .add(Change.newBuilder().setCreateRole(guest).build())
+        .add(Changes.grantPermission("user:73", "issue.read", team), Changes.grantPermission("user:73", "issue.edit", team))
         .add(Changes.link(issue, team, limits))
         .commit();
     assertThat(remit.check(anna, Check.of("issue.edit", issue))).isFalse();
