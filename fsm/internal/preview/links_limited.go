@@ -89,6 +89,7 @@ func (s *effectSearch) addPassLinks() {
 			}
 			s.changesLimits = true
 			s.all = true
+			s.passChildren = append(s.passChildren, link.Child)
 			s.addPlace(link.Child)
 			if s.found == nil || !s.hasRoom(0) {
 				return
@@ -122,6 +123,31 @@ func (s *effectSearch) addRoleLinks() {
 			}
 		}
 	}
+}
+
+// changedChildren returns the children of all links that can pass on something else now. It returns nil if the search has not found all,
+// or if a resource was closed or opened.
+func (s *effectSearch) changedChildren() []string {
+	if !s.hasLinkLimits || s.found == nil || s.isPartial || s.closed != nil {
+		return nil
+	}
+	return eval.SortPaths(slices.AppendSeq(s.passChildren, maps.Keys(s.relinked)), s.budget)
+}
+
+// inheritsAlike reports whether both sides grant the permission and its terms alike on the children of all changed links. Given the same
+// grants and stops, no descendant can differ then. So restricting a page costs little for those who keep it, however many lie below.
+func (w *walk) inheritsAlike() bool {
+	differsOn := func(child string, permission number, isTerm bool) bool {
+		these, others := w.this.granted(permission, child, isTerm), w.other.granted(permission, child, isTerm)
+		return !w.outlast(these, others) || !w.outlast(others, these)
+	}
+	for _, child := range w.rules.changedChildren {
+		termDiffers := func(t term) bool { return t.takesGrant() && !t.Never && differsOn(child, t.permission, true) }
+		if w.isOverdue() || differsOn(child, w.permission, false) || slices.ContainsFunc(w.terms, termDiffers) {
+			return false
+		}
+	}
+	return len(w.rules.changedChildren) > 0 // otherwise they are not known
 }
 
 // passedOn returns the permissions that a role gives without conditions.

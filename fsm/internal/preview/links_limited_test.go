@@ -220,6 +220,22 @@ func TestCostOfAnEffectWithLimitedLinks(t *testing.T) {
 	}
 }
 
+// Those who keep a page when it is restricted keep all that is linked below it, which need not be compared.
+func TestCostOfRestrictingALargeTree(t *testing.T) {
+	const pages = 3000
+	m := newTracker(t, "require read visible; grant everyone /ws/space visible; link /ws/page /ws/space;"+readers+
+		repeated(20, "grant u# /ws/space read; grant u# /ws/page gate; grant u# /ws/p/# edit")+repeated(pages, "link /ws/p/# /ws/page"))
+	trial, after, _ := m.try("put /ws/page /ws/space gate for /ws/space")
+	budget := budgetOf(preview.EffectSteps)
+	e := fsm.EffectOf(m.Project().WithBudget(budget), after.WithBudget(budget), trial.Changes()).WithExpiries().WithUnmet()
+	got := describe(slices.Collect(e.Differences(""))...)
+	steps := preview.EffectSteps - budget.Left()
+	want := []string{"anna -read /ws/page", "bob -read /ws/page", "everyone -visible /ws/page"}
+	if !slices.Equal(got, want) || e.IsPartial() || steps > 150*pages {
+		t.Errorf("got %q in %d steps, partial: %t", got, steps, e.IsPartial())
+	}
+}
+
 // An expiry that an effect reports is the time at which the check starts to fail, and each change of that time is reported.
 func TestExpiriesThroughLinksAgreeWithChecks(t *testing.T) {
 	reported := 0

@@ -22,6 +22,8 @@ type rules struct {
 	hasTerms, isRerouted bool
 	// reroutesPasses says that the changes can alter what reaches the places through a link with a pass, other than by a grant above it.
 	reroutesPasses bool
+	// changedChildren, if set, are those of all links that can pass on something else now.
+	changedChildren []string
 	// touched has the permissions whose requirements differ, and those that were found to be granted differently.
 	touched    map[number]bool
 	isCompared bool             // whether touched is complete

@@ -315,17 +315,17 @@ func (r *rulesTest) requireTrue(all []fsm.Difference, d fsm.Difference) {
 	r.count("unlike everyone", len(r.commands) == 1 && grant != nil && grant.Principal == fsm.Everyone && d.Principal != fsm.Everyone)
 	r.count("through a link", len(r.commands) == 1 && grant != nil && !Matches(grant.URI, uri))
 	if len(r.commands) == 1 {
-		r.countLimits(only, name)
+		r.countLimits(only, name, hasTerms)
 	}
 }
 
 // countLimits notes whether a command has changed a permission by way of a limit.
-func (r *rulesTest) countLimits(command fsm.Body, permission string) {
+func (r *rulesTest) countLimits(command fsm.Body, permission string, hasTerms bool) {
 	switch c := command.(type) {
 	case *fsm.PutLink:
 		r.count("by a limited link", c.Pass != ID{} || c.Role != ID{})
 	case *fsm.PutGrant:
-		r.count("by a pass", len(r.now.model.Requires) == 0 && len(c.Permissions) == 1 && r.changes[0].Grant.Permissions[0].Name != permission)
+		r.count("by a pass", !hasTerms && len(c.Permissions) == 1 && r.changes[0].Grant.Permissions[0].Name != permission)
 	case *fsm.DeleteRole:
 		isGranted := func(g ModelGrant) bool { return g.Item == "viewer" || g.Item == "outer" }
 		r.count("by a limiting role", !slices.ContainsFunc(slices.Collect(maps.Keys(r.now.model.Grants)), isGranted))

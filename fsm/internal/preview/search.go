@@ -36,6 +36,7 @@ type effectSearch struct {
 	// passPatterns are where a pass may have other holders now. changesLimits says that this, or a limiting role, concerns a link.
 	passPatterns  map[string]bool
 	changesLimits bool
+	passChildren  []string // of the links in passPatterns that have a pass
 }
 
 type sideName struct {
@@ -86,6 +87,7 @@ func effectWithin(before, after *Project, changes []Change, steps, sample int) *
 		s.addRelinked(uri)
 	}
 	if s.addClosed(); e.rules != nil {
+		e.rules.changedChildren = s.changedChildren()
 		s.finishWithRules(hasTerms || s.changesStops, hasTerms)
 	} else {
 		s.addAncestors()

@@ -116,13 +116,15 @@ func (c *comparison) hasDifferentPasses() bool {
 // run returns the findings that no other one implies, in order.
 func (w *walk) run() []finding {
 	differs := func(t term) bool { return !w.isSame(t.permission) }
-	isRerouted := w.rules.isRerouted || w.passesDiffer || !w.isSame(stopped) || !slices.EqualFunc(w.terms, w.otherTerms, term.isSame)
-	if !isRerouted && w.isSame(w.permission) && !slices.ContainsFunc(w.terms, differs) {
+	linksDiffer := w.rules.isRerouted || w.passesDiffer
+	rulesDiffer := !w.isSame(stopped) || !slices.EqualFunc(w.terms, w.otherTerms, term.isSame)
+	hasSameGrants := !rulesDiffer && w.isSame(w.permission) && !slices.ContainsFunc(w.terms, differs)
+	if hasSameGrants && (!linksDiffer || w.inheritsAlike()) {
 		return nil
 	}
 	hasChoices := slices.ContainsFunc(w.terms, func(t term) bool { return t.or })
 	// A stop or a limiting role can block the route of one term alone, and a term with a pattern is checked elsewhere for a linked resource.
-	w.isUneven = isRerouted || slices.ContainsFunc(w.terms, func(t term) bool {
+	w.isUneven = linksDiffer || rulesDiffer || slices.ContainsFunc(w.terms, func(t term) bool {
 		return w.this.hasStops || w.hasLinkLimits && differs(t) || t.On != "" && (hasChoices || differs(t))
 	})
 	if w.links = w.this.project.LinkIndex(); w.links != nil && w.rules.zone != nil {
@@ -130,7 +132,7 @@ func (w *walk) run() []finding {
 	}
 	w.begin()
 	for i := 0; i < len(w.queue) && w.budget.Err() == nil; i++ {
-		if w.budget.Used() > w.lastStep { // the rest of the budget is for what was found, and for other principals
+		if w.isOverdue() {
 			w.isPartial = true
 			break
 		}
@@ -138,6 +140,9 @@ func (w *walk) run() []finding {
 	}
 	return w.reduced()
 }
+
+// isOverdue reports whether the rest of the budget is for what was found, and for other principals.
+func (c *comparison) isOverdue() bool { return c.budget.Used() > c.lastStep }
 
 // begin queues the grants of the permission, and sets best.
 func (w *walk) begin() {
