@@ -100,7 +100,8 @@ func (h *RulesHistory) newID(name string) ID {
 func (h *RulesHistory) Fatalf(format string, values ...any) {
 	h.T.Helper()
 	m := h.Model
-	h.T.Fatalf("REMIT_RULES_SEED=%d, after %d commands: %s\nrequires %v\nroles %v\ngrants %v\nmembers %v\nclosed %v\nlinks %v\nstops %v\ndeleted %v",
+	h.T.Fatalf("REMIT_RULES_SEED=%d, after %d commands: %s\n"+
+		"requires %v\nroles %v\ngrants %v\nmembers %v\nclosed %v\nlinks %v\nstops %v\ndeleted %v",
 		h.seed, len(h.log), fmt.Sprintf(format, values...), keys(m.Requires), keys(m.Roles), keys(m.Grants), keys(m.Members), keys(m.Closed),
 		keys(m.Links), keys(m.Stops), keys(m.DeletedRoles))
 }

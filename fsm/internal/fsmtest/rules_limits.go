@@ -152,7 +152,7 @@ func (h *RulesHistory) passOf(link ModelLink) string {
 	return link.Pass
 }
 
-// grantPass grants the pass of a link, or a role that may have it. Mostly that is on the child or above it. On the parent it must not count.
+// grantPass grants the pass of a link, or a role that may have it. Mostly that is on or above the child, where it counts.
 func (h *RulesHistory) grantPass(link ModelLink) (_ fsm.Body, isRejected bool) {
 	patterns := []string{link.Child, link.Child, link.Child, parentOf(link.Child), "/*", link.Parent}
 	g := ModelGrant{Pick(h.Rand, limitGrantees), Pick(h.Rand, patterns), h.passOf(link)}

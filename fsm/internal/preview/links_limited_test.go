@@ -107,13 +107,17 @@ func TestEffectWithLimitedLinks(t *testing.T) {
 			"anna +read /b until 3000",
 		},
 		{
-			"a pass that expires", restricted, "grant anna /ws/page gate until 2000", "anna +read /ws/page until 2000, anna +gate /ws/page until 2000",
+			"a pass that expires", restricted, "grant anna /ws/page gate until 2000",
+			"anna +read /ws/page until 2000, anna +gate /ws/page until 2000",
 		},
 		{
 			"a group that requests send", "grant group:other /ws/space read; put /ws/page /ws/space gate", "grant anna /ws/page gate",
 			"anna +gate /ws/page, depends on groups",
 		},
-		{"a move below a link", restricted + "grant anna /ws/page gate", "move /old /ws/page/new", "anna +read /ws/page/new, anna +gate /ws/page/new"},
+		{
+			"a move below a link", restricted + "grant anna /ws/page gate", "move /old /ws/page/new",
+			"anna +read /ws/page/new, anna +gate /ws/page/new",
+		},
 	} {
 		if got := newTracker(t, test.given).effectOf(test.change); got != test.want {
 			t.Errorf("%s:\n got %s\nwant %s", test.name, got, test.want)
@@ -192,12 +196,14 @@ func TestAccessUnchangedWithLimitedLinks(t *testing.T) {
 func TestCostOfAnEffectWithLimitedLinks(t *testing.T) {
 	const members, pages = 200, 100
 	own := "grant group:team /ws/own/team Member; put /ws/own/space /ws/own/team Member; grant group:other /ws/own/p/1 gate;" +
-		repeated(members, "join u# group:team") + "join u0 group:other; grant u2 /ws/own gate;" + repeated(pages, "put /ws/own/p/# /ws/own/space gate")
+		repeated(members, "join u# group:team") + "join u0 group:other; grant u2 /ws/own gate;" +
+		repeated(pages, "put /ws/own/p/# /ws/own/space gate")
 	others := repeated(1500, "grant everyone /ws/#/p gate; grant u0 /ws/#/team Member; put /ws/#/p /ws/#/team gate Member until 5000")
 	alone, crowded := newTracker(t, own), newTracker(t, own+others)
 	for _, change := range []string{
 		"grant group:team /ws/own/p/2 gate", "grant group:team /ws/own gate", "grant everyone /ws/own/p/2 gate", "join u1 group:other",
-		"put /ws/own/p/1 /ws/own/space for /ws/own/space gate", "cut /ws/own/space /ws/own/team Member", "stop u0 /ws/own gate", "close /ws/own/p",
+		"put /ws/own/p/1 /ws/own/space for /ws/own/space gate", "cut /ws/own/space /ws/own/team Member",
+		"stop u0 /ws/own gate", "close /ws/own/p",
 	} {
 		var steps [2]int
 		for i, m := range []*tracker{alone, crowded} {
@@ -302,7 +308,9 @@ func randomExpiringLine(r *rand.Rand) string {
 	holder := Pick(r, []string{"anna", "group:team", "group:team"})
 	grant := fmt.Sprintf("%s %s", holder, Pick(r, []string{"/0 read", "/1 read", fmt.Sprintf("/%d gate", child)}))
 	member := Pick(r, []string{"anna", "bob", "cleo"}) + " group:team"
-	line := Pick(r, []string{"put " + link, "put " + link, "cut " + link, "grant " + grant, "grant " + grant, "revoke " + grant, "join " + member})
+	line := Pick(r, []string{
+		"put " + link, "put " + link, "cut " + link, "grant " + grant, "grant " + grant, "revoke " + grant, "join " + member,
+	})
 	return strings.TrimSpace(line) + Pick(r, []string{"", " until 1000", " until 2000", " until 3000", " until 4000"})
 }
 

@@ -49,7 +49,9 @@ func TestRulesOfLimitedLinksAgreeWithModel(t *testing.T) {
 		histories++
 	}
 	t.Logf("%d histories: %v", histories, seen)
-	for _, name := range []string{"pass missing", "stopped pass", "role limit", "allowed through a limited link", "dropped from an allowed request"} {
+	for _, name := range []string{
+		"pass missing", "stopped pass", "role limit", "allowed through a limited link", "dropped from an allowed request",
+	} {
 		if seen[name] == 0 && histories >= 300 {
 			t.Errorf("no history had the case %q", name)
 		}
