@@ -37,6 +37,7 @@ nav:
       - Model:
           - guides/modelling.md
           - guides/recipes.md
+          - guides/wiki.md
           - guides/best-practices.md
           - guides/policy-files.md
           - guides/changing-permissions.md

@@ -48,9 +48,6 @@ var recipeSteps = map[string]string{
 		grant --everyone --permission plan.insights --on /ws/1; + max insights.view BOTH`,
 	"Guests": `grant eve --role member --on /ws/2; tenant grant gina --role power --role member --on /ws/1/folder/7; tenant grant max --role member --on /ws/1
 		- gina issue.share BOTH; - eve issue.share BOTH; + max issue.share BOTH; + gina issue.read /ws/1/folder/7`,
-	"Access that children do not inherit": `tenant resource link /ws/1/folder/9 --to /ws/1/folder/7; tenant grant gina --role folder_owner --on /ws/1/folder/8/self
-		+ gina folder.manage /ws/1/folder/7/self; + gina folder.manage /ws/1/folder/8/self; - gina folder.manage /ws/1/folder/9/self; - gina folder.manage BOTH
-		grant eve --role folder_owner --on /ws/2/root/self; - eve folder.manage /ws/1/folder/7/self`,
 	"Blocked from one project": `never grant max --permission project.enter --on /ws/1
 		- max issue.edit BOTH --parent /ws/1/gate/3; - max issue.read BOTH; + max issue.edit BOTH --parent /ws/1/gate/0; + anna issue.read BOTH --parent /ws/1/gate/3`,
 }

@@ -29,9 +29,33 @@ func (f facts) allows(q mappedQuestion, below ...string) bool {
 	for one := range f {
 		switch {
 		case one.on != q.on:
-		case one.kind == "link" && !has("close", "", q.on, "") && f.allows(mappedQuestion{q.who, q.permission, one.name}, append(below, q.on)...):
+		case one.isLink() && !has("close", "", q.on, "") && f.meetsLimits(one, q):
+			if f.allows(mappedQuestion{q.who, q.permission, one.name}, append(below, q.on)...) {
+				return true
+			}
+		case f.isGrantTo(one, q.who) && f.gives(one.name, q.permission, "region = "+mappedRegion):
 			return true
-		case one.kind == "grant" && (one.who == "" || one.who == q.who || has("member", q.who, "", one.who)) && f.gives(one.name, q.permission):
+		}
+	}
+	return false
+}
+
+func (f facts) isGrantTo(one fact, who string) bool {
+	_, isMember := f[fact{"member", who, "", one.who}]
+	return one.kind == "grant" && (one.who == "" || one.who == who || isMember)
+}
+
+// meetsLimits reports whether a link works for a question. Conditional roles count for neither limit.
+func (f facts) meetsLimits(link fact, q mappedQuestion) bool {
+	if link.who != "" && !f.gives(link.who, q.permission, "") {
+		return false
+	}
+	_, pass, needsPass := strings.Cut(link.kind, "/")
+	if !needsPass {
+		return true
+	}
+	for one := range f {
+		if one.on == link.on && f.isGrantTo(one, q.who) && f.gives(one.name, pass, "") {
 			return true
 		}
 	}
@@ -43,8 +67,9 @@ const mappedRegion = "North America"
 
 func (one fact) isCondition() bool { return one.kind == "role" && strings.Contains(one.who, " ") }
 
-// gives reports whether a role has a permission, or includes a role that gives it. The applications' includes form no cycle.
-func (f facts) gives(role, permission string) bool {
+// gives reports whether a role has a permission, or includes a role that gives it, if only one condition is met. The
+// applications' includes form no cycle.
+func (f facts) gives(role, permission, metCondition string) bool {
 	if standard, isStandard := standardRoles[role]; isStandard {
 		return slices.Contains(standard, permission)
 	}
@@ -52,9 +77,9 @@ func (f facts) gives(role, permission string) bool {
 	for one := range f {
 		switch {
 		case one.kind != "role" || one.name != role:
-		case one.isCondition() && one.who != "region = "+mappedRegion:
+		case one.isCondition() && one.who != metCondition:
 			return false
-		case one.who == permission || f.gives(one.who, permission):
+		case one.who == permission || f.gives(one.who, permission, metCondition):
 			gives = true
 		}
 	}
@@ -66,7 +91,7 @@ func (f facts) allowed() map[mappedQuestion]bool {
 	all, resources := map[mappedQuestion]bool{}, map[string]bool{}
 	f = f.withoutOtherUsers()
 	for one := range f {
-		if one.kind == "grant" || one.kind == "link" {
+		if one.kind == "grant" || one.isLink() {
 			resources[one.on] = true
 		}
 	}
@@ -96,7 +121,7 @@ func (f facts) inherits(tenant, from string) bool {
 	reached := []string{tenant}
 	for i := 0; i < len(reached); i++ {
 		for one := range f {
-			if one.kind == "link" && mappedTenant(one.on) == reached[i] && !slices.Contains(reached, mappedTenant(one.name)) {
+			if one.isLink() && mappedTenant(one.on) == reached[i] && !slices.Contains(reached, mappedTenant(one.name)) {
 				reached = append(reached, mappedTenant(one.name))
 			}
 		}
@@ -145,8 +170,8 @@ func (f facts) replay(c *historyv1.Change) {
 		}
 	case historyv1.RecordType_MEMBERSHIP:
 		set("member", c.PrincipalId, name, exists)
-	case historyv1.RecordType_LINK:
-		set("link", "", c.Record.GetParentUri(), exists)
+	case historyv1.RecordType_LINK, historyv1.RecordType_LIMITED_LINK:
+		set(linkKind(c.Record.GetHoldersOf().GetName()), c.Record.GetUpTo().GetName(), c.Record.GetParentUri(), exists)
 	case historyv1.RecordType_RESOURCE:
 		set("close", "", "", exists)
 	case historyv1.RecordType_PRINCIPAL, historyv1.RecordType_RESOURCE_STOP:

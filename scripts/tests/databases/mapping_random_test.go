@@ -29,7 +29,7 @@ func TestMappingRandom(t *testing.T) {
 	seed, phases := setting(t, "REMIT_TEST_SEED", rand.IntN(1e9)), setting(t, "REMIT_TEST_PHASES", max(20, 150*setting(t, "REMIT_NIGHTLY", 0)))
 	var all sync.WaitGroup // they mostly wait
 	defer all.Wait()
-	for _, name := range []string{"workspace", "cms", "tracker", "forum"} {
+	for _, name := range []string{"workspace", "cms", "tracker", "forum", "library"} {
 		all.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				newMappingRun(t, pg, name, seed).run(phases)

@@ -118,7 +118,12 @@ func (s *mappingRig) workspace() application {
 }
 
 // A fact is a record. A role has one for each permission, included role and condition, in who. Everyone is the empty principal.
+// A link has its pass in its kind, and the role that limits it in who.
 type fact struct{ kind, who, on, name string }
+
+func linkKind(pass string) string { return strings.TrimSuffix("link/"+pass, "/") }
+
+func (one fact) isLink() bool { return strings.HasPrefix(one.kind, "link") }
 
 // facts have the year of their expiry, or 0.
 type facts map[fact]int
@@ -195,8 +200,12 @@ func (f facts) addDefinitions(d *changesv1.Definitions) {
 	for _, uri := range d.GetClosedResources() {
 		f[fact{kind: "close", on: uri}] = 0
 	}
-	for _, l := range d.GetLinks() {
-		f[fact{"link", "", l.ResourceUri, l.ParentUri}] = 0
+	for _, l := range slices.Concat(d.GetLinks(), d.GetLimitedLinks()) {
+		year := 0
+		if l.Until != nil {
+			year = l.Until.AsTime().Year()
+		}
+		f[fact{linkKind(l.GetHoldersOf()), l.GetUpTo(), l.ResourceUri, l.ParentUri}] = year
 	}
 	for _, n := range d.GetDisplayNames() {
 		f[fact{"name", "", n.ResourceUri, n.DisplayName}] = 0

@@ -1,0 +1,2 @@
+permissions:
+  pass: Use the link of a restricted page
