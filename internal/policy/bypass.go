@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
@@ -249,8 +251,19 @@ func linkRecords(links []linked) (all []planner.Record) {
 	return all
 }
 
-// requireNoBypass fails if the types bypass a restriction of the deployment's mapping, or begin to bypass one of a peer. Only a deployment
-// knows the types and links of all teams.
+// requireNoBypass prints the links of the files that their types bypass.
+func (s *fileSet) requireNoBypass(cmd *cobra.Command) error {
+	all := s.combined(s.files[0])
+	for _, f := range s.files {
+		if err := f.bypassedLinks(all.types.schema, all.links).failure(cmd, f.path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// requireNoBypass fails if the types bypass a restriction of the deployment, or begin to bypass one of a peer. Only a deployment knows the
+// types and links of all teams.
 func (d *Deployment) requireNoBypass(types typesPlan) error {
 	owners := map[planner.Record]string{}
 	var links []planner.Record
@@ -260,8 +273,7 @@ func (d *Deployment) requireNoBypass(types typesPlan) error {
 				continue
 			}
 			links = append(links, one.Record)
-			isInFile := owner == d.target.Name && one.Part == "" // which checkTypes reports with its place
-			if one.HoldersOf != "" && !isInFile {
+			if one.HoldersOf != "" {
 				owners[one.Record] = owner
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/remit-io/remit/internal/planner"
 )
 
@@ -59,6 +61,29 @@ func TestBypassedRestrictions(t *testing.T) {
 				t.Errorf("%s, from %s: got %v, want %q", name, ends[0], err, test.bypass)
 			}
 		}
+	}
+}
+
+func TestCommandsRejectABypass(t *testing.T) {
+	t.Parallel()
+	const (
+		types = `types: {space: "/space/{id}", page: {path: "/page/{id}", parents: ["/space/{space}"]}}` + "\n"
+		links = "owns: /page\npermissions: {pass: }\nlinks: {/page/1: {parent: /space/1, holders_of: pass}}\n"
+		want  = ":3:49: the link /page/1 to /space/1 for holders of pass is bypassed, because the type page sends the parent /space/{space}"
+	)
+	s := newSession(t).in(t, "bypass")
+	if _, stderr, err := s.remit("test", "-f", s.write(links+types)); err == nil || !strings.Contains(stderr, want) {
+		t.Errorf("remit test: %s%v", stderr, err)
+	}
+	var printed strings.Builder
+	validation := &cobra.Command{}
+	validation.SetErr(&printed)
+	if _, err := ReadPolicies(validation, []string{s.write(links + types)}); err == nil || !strings.Contains(printed.String(), want) {
+		t.Errorf("with a mapping: %s%v", printed.String(), err)
+	}
+	s.apply(types)
+	if _, stderr, err := s.run("apply", links); err == nil || !strings.Contains(stderr, want) {
+		t.Errorf("with the project's types: %s%v", stderr, err)
 	}
 }
 

@@ -132,13 +132,11 @@ func (s *fileSet) validate(cmd *cobra.Command) error {
 	if s.whole != nil {
 		return nil
 	}
-	now, all := time.Now(), s.combined(s.files[0])
-	for _, f := range s.files {
-		if err := f.bypassedLinks(all.types.schema, all.links).failure(cmd, f.path); err != nil {
-			return err
-		}
+	if err := s.requireNoBypass(cmd); err != nil {
+		return err
 	}
-	whole := newModel(all, now)
+	now := time.Now()
+	whole := newModel(s.combined(s.files[0]), now)
 	if len(whole.mistakes) == 0 {
 		s.whole = whole
 		s.madeAt = now

@@ -45,7 +45,8 @@ func ReadPolicy(cmd *cobra.Command, path string, dependencies ...string) (*Polic
 	return p, p.file.bindRows().failure(cmd, p.Path)
 }
 
-// ReadPolicies reads files of equal rank, whose types must be complete. The first with types has the Types of all.
+// ReadPolicies reads files of equal rank, whose types must be complete, and must bypass none of their links. The first with types has the
+// Types of all.
 func ReadPolicies(cmd *cobra.Command, paths []string) ([]*Policy, error) {
 	p, err := ReadPolicy(cmd, paths[0], paths[1:]...)
 	if err != nil {
@@ -57,7 +58,10 @@ func ReadPolicies(cmd *cobra.Command, paths []string) ([]*Policy, error) {
 		p.Types = nil
 		all[typed].Types = p.file.types.schema
 	}
-	return all, p.set.requireAllTypes(cmd)
+	if err := p.set.requireAllTypes(cmd); err != nil {
+		return nil, err
+	}
+	return all, p.set.requireNoBypass(cmd)
 }
 
 func newPolicy(f *file, s *fileSet) *Policy {
