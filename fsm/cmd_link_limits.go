@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
@@ -26,6 +27,7 @@ type PreviousLink struct {
 }
 
 // DeleteLink removes the link that has exactly these limits, if it exists. With an expiry, it makes the link expire then at the latest.
+// Without one, it can also name a deleted role that is kept, as only an undo does.
 type DeleteLink struct {
 	Scope
 	URI    string `msgpack:"uri"`
@@ -82,6 +84,9 @@ func (c *DeleteLink) apply(b *batch) Result {
 	if err := b.mayUnlink(o, p, link); err != nil {
 		return failed(err)
 	}
+	if _, exists := p.RoleTable().ByID(c.Role); !exists && b.until == 0 && c.Role != (ID{}) {
+		return Result{Err: c.deleteHidden(b, p, link)}
+	}
 	if link.Limits, err = limitsByID(p, c.Pass, c.Role); err != nil {
 		return failed(err)
 	}
@@ -101,6 +106,27 @@ func (c *DeleteLink) apply(b *batch) Result {
 		b.requested(p, linkChange(p.View, link))
 	}
 	return Result{Until: p.LinkEnd(link)}
+}
+
+// deleteHidden removes a link whose role is deleted, so that it neither returns with that role nor keeps its pass in use.
+func (c *DeleteLink) deleteHidden(b *batch, p *project.Draft, link Link) *Error {
+	deletion := p.DeletionOf(c.Role, b.state.Epoch)
+	if deletion == nil || !deletion.Number.IsRole() {
+		return base.RoleNotFound.With(c.Role)
+	}
+	limits, err := limitsByID(p, c.Pass, ID{})
+	if err != nil {
+		return err
+	}
+	link.Limits = eval.WithRole(limits, deletion.Number)
+	if err := b.mayEdit(p, linkRecord(p.View, link), removing); err != nil {
+		return err
+	}
+	if slices.Contains(p.LinkIndex().Between(link.Child, link.Parent), link) {
+		b.unlink(c.Scope, p, []Link{link})
+	}
+	b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child, ID: c.Role, Pass: c.Pass}) // so that a search finds the entry
+	return nil
 }
 
 // limitsByID returns the limits with a pass and a role, unless their IDs are zero.

@@ -83,6 +83,10 @@ func TestUndoLimitedLinks(t *testing.T) {
 		{"it was unlinked while its role was deleted", []string{share, "*" + deleteViewer, "*" + unlink}, "", "/page>/space viewer", bothRead},
 		{"its role stays deleted", []string{share, restrict, deleteViewer, "*" + unlink}, "", "/page>/space pass", annaEdits},
 		{"only its role returns", []string{"*" + share, "*" + deleteViewer}, "", "", ""},
+		{"only its role returns, and its pass is new", []string{
+			"*" + createKey, `*{"put_link": {` + upToViewer + `, "holders_of": "key"}}`, "*" + deleteViewer,
+		}, "", "", ""},
+		{"its expiry returns with its role", []string{shareAWhile, "*" + share, "*" + deleteViewer}, "", "/page>/space viewer 2090", bothRead},
 		{"its pass is new", []string{link, "*" + createKey, "*" + toKey}, "", "/page>/space", bothEdit},
 		{"its role is new", []string{link, "*" + createGuest, "*" + toGuest}, "", "/page>/space", bothEdit},
 		{"its role is new and deleted", []string{link, "*" + createGuest, "*" + toGuest, `*{"delete_role": {"id": "guest"}}`}, "", "/page>/space", bothEdit},

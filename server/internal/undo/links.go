@@ -40,7 +40,7 @@ func describeLink(r fsm.Record) string {
 }
 
 // dropHiddenLinks leaves out the links that would return while their role is deleted, as it was before the selected changes. No command
-// can name them, and they would give nothing.
+// can add them, and they would give nothing.
 func (p *Plan) dropHiddenLinks() {
 	for _, t := range p.all {
 		u := t.unit
@@ -55,7 +55,7 @@ func (p *Plan) dropHiddenLinks() {
 }
 
 // separateRemovals takes a removal out of the unit that restores the parents of a resource, if the undo deletes or undeletes its pass or
-// role. It has to precede the deletion, and must not be held back once the role has returned.
+// role. It has to precede the deletion, and the role must not return with the link.
 func (p *Plan) separateRemovals() {
 	isSeparate := func(u *unit) bool {
 		return !u.gives() && slices.ContainsFunc(limitIDs(u.Record), func(id fsm.ID) bool { return !p.exists(id) || !p.existsLater(id) })
@@ -76,17 +76,21 @@ func (p *Plan) separateRemovals() {
 	}
 }
 
-// scheduleLink moves the removal of a link whose role is deleted behind the return of that role, since no command can name it before. It
-// returns false if the role stays deleted, and the link with it.
+// scheduleLink handles a link whose role is deleted. It can be removed while the deletion is kept, but its expiry can change only once
+// the role is back. It returns false if there is nothing to write.
 func (p *Plan) scheduleLink(u *unit) bool {
 	if u.gives() || u.ID == (fsm.ID{}) || p.exists(u.ID) {
 		return true
 	}
-	if !p.existsLater(u.ID) {
+	_, isKept := p.State.Deletion(p.Project, u.ID)
+	switch {
+	case isKept && !u.want.exists():
+	case p.existsLater(u.ID):
+		u.phase = linking
+	default:
 		p.mark(u)
 		return false
 	}
-	u.phase = linking
 	return true
 }
 
@@ -124,7 +128,12 @@ func (p *Plan) deleteLinkStep(u *unit) Step {
 		return Step{Request: &changesv1.UnlinkResourceRequest{ResourceUri: u.On, ParentUri: u.Who, KeepLimited: new(true)}}
 	}
 	request := &changesv1.DeleteLinkRequest{ResourceUri: u.On, ParentUri: u.Who, HoldersOf: limitText(u.Pass), UpTo: limitText(u.ID)}
-	return Step{Request: request, Until: p.live(u.want).until}
+	step := Step{Request: request, Until: p.live(u.want).until}
+	if u.ID != (fsm.ID{}) && !p.exists(u.ID) { // which no request can name
+		scope := fsm.Scope{Organisation: p.Viewer.Organisation.ID, Project: p.Project.ID}
+		step.Body = &fsm.DeleteLink{Scope: scope, URI: u.On, Parent: u.Who, Pass: u.Pass, Role: u.ID}
+	}
+	return step
 }
 
 // putLinkStep restores one link, in place of another unless that is nil.
