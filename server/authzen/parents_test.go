@@ -24,6 +24,7 @@ func TestParents(t *testing.T) {
 		{"evaluation", `"remit_parents":null,"parents":["/folder/1"],"parent":"/folder/1"`, "", denied},
 		{"evaluation", `"title":"remit_parents","title":2`, "", denied},
 		{"evaluation", `"remit_parents":"/folder/1"`, "", "INVALID_MEMBER"},
+		{"evaluation", `"remit_parents":[{"resource":"/doc/7","parent":"/folder/1","up_to":"viewer"}]`, "", "INVALID_LINK"},
 		{"evaluation", `"remit_parents":[7]`, "", "INVALID_MEMBER"},
 		{"evaluation", `"remit_parents":[{"resource":"","parent":"/folder/1"}]`, "", "MEMBER_MISSING"},
 		{"evaluation", `"remit_parents":["/folder/*"]`, "", "INVALID_RESOURCE_URI"},
