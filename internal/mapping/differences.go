@@ -63,7 +63,9 @@ func (all Differences) MarshalJSON() ([]byte, error) {
 	}
 	list := make([]difference, len(all))
 	for i, d := range all {
-		list[i] = difference{d.Action, kindOf(d), columnsOf(d.Record), d.Until.String(), d.Stored.String(), d.Definition, d.StoredDefinition, d.DisplayName}
+		list[i] = difference{
+			d.Action, kindOf(d), columnsOf(d.Record), d.Until.String(), d.Stored.String(), d.Definition, d.StoredDefinition, d.DisplayName,
+		}
 	}
 	var text bytes.Buffer
 	err := cli.WriteIndented(&text, list)

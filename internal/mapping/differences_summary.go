@@ -25,7 +25,9 @@ type class struct {
 }
 
 func classOf(d *planner.Difference) class {
-	c := class{action: d.Action, kind: d.Kind, isEveryone: d.Principal == fsm.Everyone, hasPass: d.HoldersOf != "", hasRoleLimit: d.UpTo != ""}
+	c := class{action: d.Action, kind: d.Kind, isEveryone: d.Principal == fsm.Everyone}
+	c.hasPass = d.HoldersOf != ""
+	c.hasRoleLimit = d.UpTo != ""
 	switch {
 	case d.IsRole && MayBeMapped(d.Name): // each tenant can have its own
 		c.granted = "custom roles"

@@ -11,7 +11,7 @@ import (
 	"github.com/remit-io/remit/internal/planner"
 )
 
-// A link rule has its holders_of in permissionSlot, and its up_to in roleSlot. Both identify the record, so a NULL in either yields no link.
+// A link rule has its holders_of in permissionSlot, and its up_to in roleSlot. Both identify the record, so a NULL yields no link.
 
 // HoldersOf returns the alternative templates for the pass of a link rule, if it has one.
 func (r *Rule) HoldersOf() []string { return r.Fields["holders_of"] }

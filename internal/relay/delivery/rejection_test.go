@@ -46,7 +46,8 @@ func TestRejectLinksWithMissingLimit(t *testing.T) {
 	for missing, want := range map[[2]string]string{{"role", "x"}: "/1/3", {"permission", "p"}: "/1/2", {"role", "/parent"}: "/1"} {
 		var records []*ledger.Dirty
 		for i, limits := range [][2]string{{"p", "x"}, {"p", "y"}, {"", "x"}, {"", ""}} {
-			link := planner.Record{Kind: planner.Link, Resource: fmt.Sprint("/", i+1), Name: "/parent", HoldersOf: limits[0], UpTo: limits[1]}
+			link := planner.Record{Kind: planner.Link, Resource: fmt.Sprint("/", i+1), Name: "/parent"}
+			link.HoldersOf, link.UpTo = limits[0], limits[1]
 			records = append(records, &ledger.Dirty{
 				Record: ledger.Record{Record: link}, Value: mapping.Value{Until: planner.Never}, Pending: ledger.Effect{Adds: true},
 			})

@@ -23,7 +23,8 @@ const (
 		CREATE TEMPORARY TABLE numbers AS SELECT n, n / %[2]d AS space, n %% %[2]d AS place FROM generate_series(0, %[1]d - 1) n;
 		INSERT INTO pages
 		SELECT id('ws', 1), id('page', n), CASE WHEN place = 0 THEN id('space', space) END,
-			CASE WHEN place > 0 THEN id('page', n - place + (place - 1) / 4) END, place %% 25 = 7, to_timestamp(1.7e9 + hashtext(n::text) / 20)
+			CASE WHEN place > 0 THEN id('page', n - place + (place - 1) / 4) END, place %% 25 = 7,
+			to_timestamp(1.7e9 + hashtext(n::text) / 20)
 		FROM numbers;
 		INSERT INTO space_members SELECT id('ws', 1), id('space', space), id('user', u), 'editor'
 		FROM numbers, generate_series(0, 100) u WHERE place = 0 AND (u = 0 OR u %% 50 = space %% 50);
@@ -65,7 +66,9 @@ func TestSpeedInAWiki(t *testing.T) {
 
 // awaitLargeLoad also waits for the audit that follows the load, which would disturb the times.
 func (w *wikiRig) awaitLargeLoad() {
-	const isBusy = `SELECT pending OR (SELECT jsonb_exists(progress, 'former_patterns') FROM remit_sync.mapping_state) FROM remit_sync.freshness()`
+	const isBusy = `
+		SELECT pending OR (SELECT jsonb_exists(progress, 'former_patterns') FROM remit_sync.mapping_state)
+		FROM remit_sync.freshness()`
 	must(w.t, harness.Retry(w.t.Context(), 10*time.Minute, time.Second, "the load has timed out", func() error {
 		if w.value(isBusy) == "true" {
 			return errors.New("the relay is still busy")

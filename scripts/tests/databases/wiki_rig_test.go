@@ -23,7 +23,8 @@ func readWikiGuide(t *testing.T) wikiGuide {
 	page, err := os.ReadFile("../../../docs/guides/wiki.md")
 	must(t, err)
 	blocks := cookbookStep.FindAllStringSubmatch(string(page), 3)
-	return wikiGuide{schema: blocks[0][2], policy: blocks[1][2], mapping: blocks[2][2], steps: strings.Replace(string(page), blocks[1][0], "", 1)}
+	steps := strings.Replace(string(page), blocks[1][0], "", 1)
+	return wikiGuide{schema: blocks[0][2], policy: blocks[1][2], mapping: blocks[2][2], steps: steps}
 }
 
 // A wikiRig has the guide's tables, with IDs of one type.

@@ -29,7 +29,8 @@ const (
 	wikiRows = `
 		INSERT INTO pages (workspace_id, id, space_id, parent_id, restricted)
 		SELECT ws, 100 * ws + n, CASE WHEN n IN (1, 11) THEN 100 * ws + 1 + n / 11 END,
-			100 * ws + CASE WHEN n IN (1, 11) THEN NULL WHEN n <= 10 THEN n - 1 WHEN n <= 14 THEN 3 * n - 32 ELSE n - 4 END, n <= 10 OR n % 5 = 0
+			100 * ws + CASE WHEN n IN (1, 11) THEN NULL WHEN n <= 10 THEN n - 1 WHEN n <= 14 THEN 3 * n - 32 ELSE n - 4 END,
+			n <= 10 OR n % 5 = 0
 		FROM generate_series(1, 2) ws, generate_series(1, 24) n;
 		INSERT INTO page_readers SELECT workspace_id, id, generate_series(1, 2) FROM pages WHERE id % 100 <= 10;
 		INSERT INTO space_members VALUES (1, 101, 1, 'editor'), (2, 201, 1, 'viewer');
@@ -39,7 +40,8 @@ const (
 // wikiChanges have a workspace :w, two pages :p and :q, a space :s, a team :t, a user :u, a public link :l, a :role and an :expiry.
 var wikiChanges = []string{
 	`UPDATE pages SET restricted = NOT restricted WHERE id = :p`,
-	`UPDATE pages SET restricted = true WHERE id = :p; INSERT INTO page_readers SELECT :w, id, :u FROM pages WHERE id = :p ON CONFLICT DO NOTHING`,
+	`UPDATE pages SET restricted = true WHERE id = :p;
+		INSERT INTO page_readers SELECT :w, id, :u FROM pages WHERE id = :p ON CONFLICT DO NOTHING`,
 	`INSERT INTO page_readers SELECT :w, id, :u FROM pages WHERE workspace_id = :w AND restricted ON CONFLICT DO NOTHING`,
 	`DELETE FROM page_readers WHERE page_id = :p AND user_id = :u`,
 	`DELETE FROM page_readers WHERE page_id = :p AND user_id > 1`,
@@ -53,12 +55,14 @@ var wikiChanges = []string{
 	`DELETE FROM space_members WHERE space_id = :s AND user_id = :u`,
 	`INSERT INTO team_members VALUES (:w, :t, :u, :role) ON CONFLICT (user_id, team_id) DO UPDATE SET role = :role`,
 	`DELETE FROM team_members WHERE team_id = :t AND user_id = :u`,
-	`INSERT INTO space_shares VALUES (:w, :s, :t, :role, :expiry) ON CONFLICT (team_id, space_id) DO UPDATE SET role = :role, expires_at = :expiry`,
+	`INSERT INTO space_shares VALUES (:w, :s, :t, :role, :expiry)
+		ON CONFLICT (team_id, space_id) DO UPDATE SET role = :role, expires_at = :expiry`,
 	`UPDATE space_shares SET expires_at = :expiry WHERE space_id = :s`,
 	`DELETE FROM space_shares WHERE space_id = :s AND team_id = :t`,
 	`INSERT INTO page_guests SELECT :w, id, :u, :role FROM pages WHERE id = :p ON CONFLICT (user_id, page_id) DO UPDATE SET role = :role`,
 	`DELETE FROM page_guests WHERE workspace_id = :w AND user_id = :u`,
-	`INSERT INTO public_links SELECT :w, :l, id, :expiry FROM pages WHERE id = :p ON CONFLICT (id) DO UPDATE SET page_id = :p, expires_at = :expiry`,
+	`INSERT INTO public_links SELECT :w, :l, id, :expiry FROM pages WHERE id = :p
+		ON CONFLICT (id) DO UPDATE SET page_id = :p, expires_at = :expiry`,
 	`DELETE FROM admins; INSERT INTO admins SELECT :w, :u WHERE :u > 3`,
 }
 
