@@ -216,6 +216,41 @@ func TestNearestBlockingLinkIsNamed(t *testing.T) {
 	}
 }
 
+func TestRestoreNamesTheExpiriesOfLinksThatItLifts(t *testing.T) {
+	m := newFixtureWithKeys(t)
+	m.must(m.limited("/shortened", "/team", shareID, viewerID))
+	m.mustBy(expiring(project.MaxExpiry, m.limited("/kept", "/team", ID{}, viewerID)))
+	backup := m.store.State().Backup()
+	m.mustBy(expiring(project.MaxExpiry, &DeleteLink{Scope: m.scope, URI: "/shortened", Parent: "/team", Pass: shareID, Role: viewerID}))
+	m.mustBy(expiring(project.MaxExpiry, m.limited("/new", "/team", ID{}, viewerID)))
+	before := m.store.State()
+	got := before.AfterRestore(backup, 0).LiftedSince(before).Restrictions
+	if want := []Restriction{{RestrictionExpiry, m.scope.Organisation, "production", "/shortened", "link to /team"}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// A pass elsewhere must not make a list of holders incomplete.
+func TestGroupIsPartialOnlyNearAPass(t *testing.T) {
+	m := newLimitsFixture(t)
+	m.must(m.limited("/page", "/team", shareID, ID{}))
+	m.must(&PutGrant{m.scope, "group:sent", "/team", nil, []ID{editorID}})
+	p := m.project()
+	for _, c := range []struct {
+		uri, actor string
+		isPartial  bool
+	}{{"/team", "agent", false}, {"/page", "", true}} {
+		list := &HolderList{Subject: Subject{Actor: c.actor}, URI: c.uri, Wanted: base.Must(p.Permission("doc.read"))}
+		isPartial := false
+		for _, step := range slices.Collect(list.After(p, "")) {
+			isPartial = isPartial || step.Partial == "group:sent"
+		}
+		if isPartial != c.isPartial {
+			t.Errorf("on %s, the group is partial: %t", c.uri, isPartial)
+		}
+	}
+}
+
 // A report of unused grants must not name a pass that a check has relied on.
 func TestPassCountsAsUsed(t *testing.T) {
 	m := newLimitsFixture(t)
@@ -227,6 +262,13 @@ func TestPassCountsAsUsed(t *testing.T) {
 	})
 	if want := []string{"/team", "/page"}; err != nil || !d.Passed || !slices.Equal(used, want) {
 		t.Errorf("got %v, %v and the grants on %q, want those on %q", d, err, used, want)
+	}
+	used = nil
+	for by := range m.project().Giving(Subject{Principal: "anna"}, "/page", nil) {
+		by.ReportUse(func(_, uri string) { used = append(used, uri) })
+	}
+	if want := []string{"/page", "/team", "/page"}; !slices.Equal(used, want) {
+		t.Errorf("the sources use the grants on %q, want those on %q", used, want)
 	}
 }
 

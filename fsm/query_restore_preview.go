@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -181,8 +182,8 @@ func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 		}
 	}
 	for e := range old.Endings("", project.MaxExpiry) {
-		if until, ok := project.ViewOf(p).ExpiryOfSame(e); ok && project.IsLater(until, e.Time) {
-			l.add(Restriction{RestrictionExpiry, o.ID, p.Name, InWords(e.Principal), project.DescribeEnding(e)})
+		if until, ok := project.ViewOf(p).ExpiryOfSame(old, e); ok && project.IsLater(until, e.Time) {
+			l.add(Restriction{RestrictionExpiry, o.ID, p.Name, cmp.Or(e.Link.Child, InWords(e.Principal)), project.DescribeEnding(e)})
 		}
 	}
 }

@@ -20,6 +20,7 @@ type filterRules struct {
 	models   map[string]*accessModel
 	requires map[string][]*permissionsv1.Requirement
 	stops    []*accessv1.StopOnResourceRequest
+	limits   map[modelLink][]modelLimits // of the links that have any
 }
 
 // TestRandomListFiltersWithRules_Long is TestRandomListFilters_Long with requirements and stops on resources.
@@ -129,7 +130,9 @@ func (r *filterRules) has(q randomQuestion, permission, uri string) bool {
 		return slices.DeleteFunc(slices.Clone(links), func(l modelLink) bool { return isStopped(l[1]) })
 	}
 	m, own := *r.models[permission], q
-	if m.links, own.parents = pruned(m.links), pruned(q.parents); permission != "read" { // grants to everyone meet a group's requirements
+	m.links = slices.DeleteFunc(pruned(m.links), func(l modelLink) bool { return !r.admits(q, permission, l) })
+	own.parents = pruned(q.parents)
+	if permission != "read" { // grants to everyone meet a group's requirements
 		m.groups = maps.Clone(m.groups)
 		m.groups[[2]string{q.who, "everyone"}] = true
 	}

@@ -16,6 +16,8 @@ type Source struct {
 	Grant           // only the permissions and roles that do; it belongs to the subject's principal or to one of its groups
 	Groups []string // the membership chain: the principal is in the first, that one in the next, and so on
 	Links  []Link   // through which the resource inherits it, if it does not apply by its path
+	// Passes are the grants that give the subject the passes of those links. It is nil for a stored grant.
+	Passes []index.Grant
 	// Ways has the result of Project.Ways for each role that has one. It is nil for a stored grant.
 	Ways map[*Role][]Way
 }
@@ -66,6 +68,7 @@ func (h *holders) giving(ancestry eval.Ancestry, wanted *Permission) iter.Seq2[r
 				}
 				if !r.isRepeated {
 					by.Groups, by.Links = h.path(i), ancestry.Chain(r.ancestor, p.links)
+					by.Passes = p.passesFor(&h.who, by.Links)
 					by.Ways = p.waysOf(&h.who, by.Roles, wanted)
 					named += len(by.Permissions) + len(by.Roles) + len(by.Links)/8
 					p.budget.Spend(len(by.Links))

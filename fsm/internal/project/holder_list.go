@@ -158,7 +158,7 @@ func (l *holderPage) entries(access *Intersection, after string) iter.Seq2[strin
 // mayHaveMore reports whether a principal can have access that neither its own entries show, nor those of its groups.
 func (l *holderPage) mayHaveMore(principal string) bool {
 	return principal != base.Everyone &&
-		(l.hasRequirements() || l.project.links.HasPasses() || slices.Contains(l.users, principal) ||
+		(l.hasRequirements() || len(l.passLinks()) > 0 || slices.Contains(l.users, principal) ||
 			l.project.resourceStops.orEmpty().index.Has(principal))
 }
 
@@ -340,7 +340,7 @@ func (p *Project) isHolder(who Subject, group string) bool {
 // isPartial reports whether a group meets one of the terms, or was granted the permission, somewhere where other grants can add to that.
 func (l *holderPage) isPartial(group string) bool {
 	requiresMore := l.hasRequirements() && (l.Wanted == nil || slices.ContainsFunc(l.terms, l.dependsOnMember))
-	if !requiresMore && !l.project.links.HasPasses() {
+	if !requiresMore && len(l.passLinks()) == 0 {
 		return false
 	}
 	if l.opensLink(group) {

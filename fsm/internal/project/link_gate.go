@@ -80,6 +80,30 @@ func (g *gate) holds(pass number, uri string) bool {
 	return ok && held[0]
 }
 
+// passesFor returns the grants that give a subject the passes of some links.
+func (p *Project) passesFor(who *Subject, links []Link) []index.Grant {
+	if len(links) == 0 || !p.links.HasPasses() {
+		return nil
+	}
+	g := spareGates.Get().(*gate).init(p, who, eval.Any)
+	defer g.release()
+	g.used = g.record
+	for _, link := range links {
+		if pass, ok := link.Limits.Pass(); ok {
+			g.holds(pass, link.Child)
+		}
+	}
+	return append([]index.Grant(nil), g.recorded...)
+}
+
+// ReportUse calls used for the grant of a source, and for those of its passes.
+func (s *Source) ReportUse(used func(holder, uri string)) {
+	used(s.Principal, s.URI)
+	for _, pass := range s.Passes {
+		used(pass.Principal, pass.Pattern)
+	}
+}
+
 // projectGate is a project as an eval.Gate. Unless it comes from WithRestrictionsOf, it admits every link whose role exists.
 type projectGate Project
 

@@ -48,8 +48,9 @@ func SameRecord[T CatalogueRecord](c catalogue[T], other T) (T, bool) {
 	return c.ByName(name)
 }
 
-// ExpiryOfSame looks up a record that expires in another state. It returns its expiry here, or 0, and whether the project has the record.
-func (p View) ExpiryOfSame(e Ending) (until int64, ok bool) {
+// ExpiryOfSame looks up a record that expires in a project of another state. It returns its expiry here, or 0, and whether the project has
+// the record.
+func (p View) ExpiryOfSame(other *Project, e Ending) (until int64, ok bool) {
 	var n number
 	switch {
 	case e.Key != nil:
@@ -58,6 +59,9 @@ func (p View) ExpiryOfSame(e Ending) (until int64, ok bool) {
 			return 0, false
 		}
 		return key.Until, true
+	case e.Link.Child != "":
+		link, ok := p.SameLink(other, e.Link)
+		return p.LinkEnd(link), ok
 	case e.Group != "":
 		return p.MembershipEnd(e.Principal, e.Group), p.IsMember(e.Principal, e.Group)
 	case e.Role != nil:
@@ -77,11 +81,27 @@ func (p View) ExpiryOfSame(e Ending) (until int64, ok bool) {
 	return p.expiries.Of(GrantExpiry(e.Principal, e.URI, n)), slices.Contains(packed.Set(value).Numbers(), n)
 }
 
-// DescribeEnding describes what expires, without the principal.
+// SameLink looks up a link of a project in another state, which can number its permissions and roles differently.
+func (p *Project) SameLink(other *Project, link Link) (_ Link, exists bool) {
+	pass, role := other.LimitsOf(link)
+	hasPass, hasRole := true, true
+	if pass != nil {
+		pass, hasPass = SameRecord(p.permissions, pass)
+	}
+	if role != nil {
+		role, hasRole = SameRecord(p.roles, role)
+	}
+	link.Limits = LimitsWith(pass, role)
+	return link, hasPass && hasRole && p.HasLink(link)
+}
+
+// DescribeEnding describes what expires, without the principal, or without the child of a link.
 func DescribeEnding(e Ending) string {
 	switch {
 	case e.Key != nil:
 		return "key " + e.Key.Name
+	case e.Link.Child != "":
+		return "link to " + e.Link.Parent
 	case e.Group != "":
 		return "membership of " + e.Group
 	case e.Role != nil:

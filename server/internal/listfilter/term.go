@@ -160,7 +160,7 @@ func (x *translation) decided() (e *expression, ok bool) {
 	uri := x.at.subtree("/")
 	for by, err := range x.project.Giving(x.holder, uri, x.permission) {
 		if err == nil && x.used != nil {
-			x.used(by.Principal, by.URI)
+			by.ReportUse(x.used)
 		}
 		return always, err == nil
 	}

@@ -305,7 +305,7 @@ func (s *Service) recordRows(v convert.View, rows []*row) {
 	for _, r := range rows {
 		for _, sources := range [...][]fsm.Source{r.by, r.actorBy, r.requiredBy} {
 			for i := range sources {
-				used(sources[i].Principal, sources[i].URI)
+				sources[i].ReportUse(used)
 			}
 		}
 	}

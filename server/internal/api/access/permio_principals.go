@@ -37,12 +37,12 @@ func (p *Permio) ListPrincipalsWithAccess(ctx context.Context, req *permiov1.Lis
 	}
 	whole := v.Project
 	v.Project = withVisibleMembers(c, whole).WithRedaction(c.Redaction(whole))
-	q := &principalQuery{View: v, call: c, whole: whole, uri: uri, wanted: wanted, expand: req.ExpandGroups, grants: map[string][]*permiov1.AccessGrant{}}
+	q := &principalQuery{View: v, call: c, whole: whole, uri: uri, wanted: wanted, expand: req.ExpandGroups, grants: map[entry][]*permiov1.AccessGrant{}}
 	list := rpc.ListingOf(v, "permio principals", strings.Join([]string{req.GetPermission(), uri, actor}, "\n"))
 	entries, next, err := rpc.Page(w, list, req.Pagination, rpc.Source[entry]{
 		After: func(place string) iter.Seq[entry] { return sorted(w, place, q.scan) },
 		Place: entry.key,
-		Keep:  func(e entry) bool { return len(q.grantsOf(e.holder())) > 0 && q.takesEffect(e.principal) },
+		Keep:  func(e entry) bool { return len(q.grantsOf(e)) > 0 && q.takesEffect(e.principal) },
 		Weigh: func(e entry) int { return proto.Size(q.message(e)) },
 	})
 	if err = cmp.Or(err, q.err); err != nil {
@@ -71,8 +71,8 @@ type principalQuery struct {
 	uri    string
 	wanted *fsm.Permission
 	expand bool
-	grants map[string][]*permiov1.AccessGrant // of the holders that give access
-	err    error                              // of a holder with too many grants
+	grants map[entry][]*permiov1.AccessGrant // of the holders that give access
+	err    error                             // of a holder with too many grants
 }
 
 // takesEffect reports whether a principal to which a grant applies is not stopped, and meets the requirements.
@@ -89,7 +89,7 @@ func (q *principalQuery) granting() *fsm.Project {
 }
 
 func (q *principalQuery) message(e entry) *permiov1.PrincipalAccess {
-	return &permiov1.PrincipalAccess{PrincipalId: e.principal, IsGroup: fsm.IsGroup(e.principal), ViaGroup: shortName(e.group), Via: q.grantsOf(e.holder())}
+	return &permiov1.PrincipalAccess{PrincipalId: e.principal, IsGroup: fsm.IsGroup(e.principal), ViaGroup: shortName(e.group), Via: q.grantsOf(e)}
 }
 
 // scan offers the holders of each pattern that applies to the resource. It offers the members of a group if they were asked for, or if the
@@ -151,19 +151,25 @@ func (q *principalQuery) holders(pattern, first string) iter.Seq[string] {
 	}
 }
 
-// grantsOf returns the holder's own grants that give the access, the most specific first.
-func (q *principalQuery) grantsOf(holder string) []*permiov1.AccessGrant {
-	grants, known := q.grants[holder]
+// grantsOf returns the own grants of an entry's holder that give the access, the most specific first.
+func (q *principalQuery) grantsOf(e entry) []*permiov1.AccessGrant {
+	holder := e.holder()
+	if !q.Project.HasLimitedLinks() { // only passes make them differ between the members of a group
+		e = entry{principal: holder}
+	}
+	grants, known := q.grants[e]
 	if known {
 		return grants
 	}
 	var sources []fsm.Source
-	for source, err := range q.granting().Giving(fsm.Subject{Principal: holder, WithoutGroups: true}, q.uri, q.wanted) {
+	for source, err := range q.Project.WithoutRequirements().Giving(fsm.Subject{Principal: e.principal, WithoutGroups: e.group == ""}, q.uri, q.wanted) {
 		if err != nil {
 			q.err = err
 			return nil
 		}
-		sources = append(sources, source)
+		if source.Principal == holder {
+			sources = append(sources, source)
+		}
 	}
 	slices.SortFunc(sources, func(a, b fsm.Source) int {
 		return cmp.Or(depthOf(b.URI)-depthOf(a.URI), strings.Count(a.URI, index.Wildcard)-strings.Count(b.URI, index.Wildcard), strings.Compare(a.URI, b.URI))
@@ -181,7 +187,7 @@ func (q *principalQuery) grantsOf(holder string) []*permiov1.AccessGrant {
 		}
 	}
 	if len(grants) > 0 {
-		q.grants[holder] = grants
+		q.grants[e] = grants
 	}
 	return grants
 }
