@@ -273,29 +273,32 @@ func TestPassCountsAsUsed(t *testing.T) {
 }
 
 // BenchmarkCheckThroughLimits compares checks through five plain links with checks through five limited ones, in 100 tenants. The plain
-// ones are in a project without limits. The user is in three groups, of which the second has the role.
+// ones are in a project without limits that has the same grants. The user is in three groups, of which the second has the role.
 func BenchmarkCheckThroughLimits(b *testing.B) {
 	const tenants, chains = 100, 8
+	const none, user = -2, -1
 	for _, c := range []struct {
 		name       string
 		pass, role ID
-		holder     int // of the passes: a group, or -1 for the user
+		holder     int // of the passes: none, the user, or the number of a group
 	}{
-		{"plain", ID{}, ID{}, -1},
-		{"up_to", ID{}, editorID, -1},
-		{"holders_of by user", shareID, ID{}, -1},
-		{"holders_of by group", shareID, ID{}, 2},
-		{"both by group", shareID, editorID, 2},
+		{"no passes/plain", ID{}, ID{}, none},
+		{"no passes/up_to", ID{}, editorID, none},
+		{"user/plain", ID{}, ID{}, user},
+		{"user/holders_of", shareID, ID{}, user},
+		{"group/plain", ID{}, ID{}, 2},
+		{"group/holders_of", shareID, ID{}, 2},
+		{"group/both", shareID, editorID, 2},
 	} {
 		m := newFixture(b)
 		var requests [][2]string
 		for t := range tenants {
-			user, root := benchUUID(1, t), benchFolder(t, -1)
-			holders := map[int]string{-1: user}
+			root := benchFolder(t, -1)
+			holders := map[int]string{user: benchUUID(1, t)}
 			var bodies []Body
 			for g := range 3 {
 				holders[g] = GroupPrefix + benchUUID(3+g, t)
-				bodies = append(bodies, &PutGroup{m.scope, holders[g], ""}, &AddMembers{m.scope, holders[g], []string{user}},
+				bodies = append(bodies, &PutGroup{m.scope, holders[g], ""}, &AddMembers{m.scope, holders[g], []string{holders[user]}},
 					&PutGrant{m.scope, holders[g], benchFolder(t, 1000+g), nil, []ID{viewerID}})
 			}
 			bodies = append(bodies, &PutGrant{m.scope, holders[1], root, nil, []ID{editorID}})
@@ -305,11 +308,11 @@ func BenchmarkCheckThroughLimits(b *testing.B) {
 					parent = benchFolder(t, n-1)
 				}
 				bodies = append(bodies, m.limited(benchFolder(t, n), parent, c.pass, c.role))
-				if c.pass != (ID{}) {
-					bodies = append(bodies, &PutGrant{m.scope, holders[c.holder], benchFolder(t, n), []ID{c.pass}, nil})
+				if c.holder != none {
+					bodies = append(bodies, &PutGrant{m.scope, holders[c.holder], benchFolder(t, n), []ID{shareID}, nil})
 				}
 				if n%chainLength == chainLength-1 {
-					requests = append(requests, [2]string{user, benchFolder(t, n)})
+					requests = append(requests, [2]string{holders[user], benchFolder(t, n)})
 				}
 			}
 			m.apply(bodies...)

@@ -62,8 +62,8 @@ func (l *holderPage) opensLink(group string) bool {
 	if len(links) == 0 {
 		return false
 	}
-	own := new(gate).init(l.project, &Subject{Principal: group}, eval.Any)
-	public := new(gate).init(l.project, &Subject{Principal: base.Everyone}, eval.Any)
+	own := newGate().init(l.project, &Subject{Principal: group}, eval.Any)
+	public := newGate().init(l.project, &Subject{Principal: base.Everyone}, eval.Any)
 	return slices.ContainsFunc(links, func(link Link) bool {
 		place := l.URI
 		if l.Below && index.Covers(l.URI, link.Child) {

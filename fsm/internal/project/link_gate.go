@@ -25,16 +25,28 @@ type gate struct {
 	// record is a used that appends to recorded. The caller's own would escape to the heap in every check, also without limits.
 	record   func(holder, uri string)
 	recorded []index.Grant
+
+	// lastHolder had the last pass that was held. found sets it, and calls used.
+	lastHolder string
+	found      func(holder, uri string)
 }
 
-// spareGates pools the gates of checks.
-var spareGates = sync.Pool{New: func() any {
+func newGate() *gate {
 	g := new(gate)
 	g.record = func(holder, uri string) {
 		g.recorded = append(g.recorded, index.Grant{Principal: holder, Pattern: uri})
 	}
+	g.found = func(holder, uri string) {
+		g.lastHolder = holder
+		if g.used != nil {
+			g.used(holder, uri)
+		}
+	}
 	return g
-}}
+}
+
+// spareGates pools the gates of checks.
+var spareGates = sync.Pool{New: func() any { return newGate() }}
 
 // init sets up an empty gate.
 func (g *gate) init(p *Project, who *Subject, target eval.Target) *gate {
@@ -47,6 +59,7 @@ func (g *gate) init(p *Project, who *Subject, target eval.Target) *gate {
 	g.who.Values, g.who.OnConditions, g.who.Parents = nil, false, nil
 	g.checker.project = &g.byPath
 	g.checker.who = g.who
+	g.lastHolder = who.Principal
 	return g
 }
 
@@ -54,7 +67,7 @@ func (g *gate) init(p *Project, who *Subject, target eval.Target) *gate {
 func (g *gate) release() {
 	g.checker.release()
 	clear(g.recorded) // or it would retain an old state
-	*g = gate{record: g.record, recorded: g.recorded[:0]}
+	*g = gate{record: g.record, recorded: g.recorded[:0], found: g.found}
 	spareGates.Put(g)
 }
 
@@ -72,8 +85,13 @@ func (g *gate) Admits(child string, limits eval.Limits) bool {
 
 // holds reports whether the subject has a pass on a resource.
 func (g *gate) holds(pass number, uri string) bool {
+	// A pass is usually granted on the child itself, and nested restrictions admit the same group. That takes one lookup, and no walk.
+	if p := &g.byPath; p.resourceStops == nil && p.givesOn(&g.who, g.lastHolder, uri, &Permission{number: pass}) {
+		g.found(g.lastHolder, uri)
+		return true
+	}
 	var held [1]bool
-	_, _, ok := g.checker.markUnstopped(&g.who, uri, []eval.Wanted{{Number: pass}}, held[:], 1, g.used)
+	_, _, ok := g.checker.markUnstopped(&g.who, uri, []eval.Wanted{{Number: pass}}, held[:], 1, g.found)
 	if !ok {
 		g.isIncomplete = true
 	}
@@ -120,7 +138,7 @@ func (p View) Gate(who Subject, target eval.Target) eval.Gate {
 	if !p.links.HasLimited() {
 		return nil
 	}
-	return new(gate).init(p.Project, &who, target)
+	return newGate().init(p.Project, &who, target)
 }
 
 // markLimited is markGranted for a project with limited links. A barrier with stops blocks links too, and needs no target.

@@ -195,7 +195,7 @@ func (p *Project) WithRestrictionsOf(who Subject, wanted *Permission) *Project {
 		read.barrier.stops = p.barrierOf(who.Principal, wanted.target())
 	}
 	if p.links.HasLimited() {
-		read.barrier.gate = new(gate).init(p, &who, wanted.target())
+		read.barrier.gate = newGate().init(p, &who, wanted.target())
 	}
 	return &read
 }
