@@ -220,6 +220,7 @@ func (h *history) indexChange(c *fsm.Change) {
 		if !isUpdate {
 			h.note(s, c.Action)
 		}
+		noteExpiry(uri, expiryOfLink(c.Parent))
 	case fsm.TypeResource:
 		h.note(inProject(fsm.RestrictionClosedResource, uri, ""), c.Action)
 	case fsm.TypePrincipal:

@@ -145,25 +145,11 @@ func linksOnlyIn(p, other *fsm.Project) iter.Seq[difference] {
 				s.role = role.ID
 				detail += " up to role " + role.Name
 			}
-			if !hasSameLink(other, p, link) && !yield(newDifference(p, s, link.Child, detail, "")) {
+			if _, isInBoth := other.SameLink(p, link); !isInBoth && !yield(newDifference(p, s, link.Child, detail, "")) {
 				return
 			}
 		}
 	}
-}
-
-// hasSameLink reports whether a project has a link of another version of it, which can number its permissions and roles differently.
-func hasSameLink(p, version *fsm.Project, link fsm.Link) bool {
-	pass, role := version.LimitsOf(link)
-	hasPass, hasRole := true, true
-	if pass != nil {
-		pass, hasPass = p.Permission(pass.ID.String())
-	}
-	if role != nil {
-		role, hasRole = p.Role(role.ID.String())
-	}
-	link.Limits = fsm.LimitsWith(pass, role)
-	return hasPass && hasRole && p.HasLink(link)
 }
 
 func permissionsOnlyIn(p, other *fsm.Project) iter.Seq[difference] {

@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -138,16 +139,19 @@ func (f *restrictionFinder) searchProject(old, p *fsm.Project, add func(kind fsm
 		return
 	}
 	for e := range old.Endings("", math.MaxInt64) {
-		detail, until, exists := expiryIn(p, e)
+		detail, until, exists := expiryIn(p, old, e)
 		if exists && (until == 0 || until > e.Time) {
-			add(fsm.RestrictionExpiry, fsm.InWords(e.Principal), detail)
+			add(fsm.RestrictionExpiry, cmp.Or(e.Link.Child, fsm.InWords(e.Principal)), detail)
 		}
 	}
 }
 
-// expiryIn looks up a grant or membership that expires in another state.
-func expiryIn(p *fsm.Project, e fsm.Ending) (detail string, until int64, exists bool) {
+// expiryIn looks up a grant, membership or link that expires in a project of another state.
+func expiryIn(p, old *fsm.Project, e fsm.Ending) (detail string, until int64, exists bool) {
 	switch {
+	case e.Link.Child != "":
+		link, exists := p.SameLink(old, e.Link)
+		return expiryOfLink(link.Parent), p.LinkEnd(link), exists
 	case e.Group != "":
 		return expiryOfMembership(e.Group), p.MembershipEnd(e.Principal, e.Group), p.IsMember(e.Principal, e.Group)
 	case e.Role != nil:
@@ -163,6 +167,8 @@ func expiryIn(p *fsm.Project, e fsm.Ending) (detail string, until int64, exists 
 // These return Record.Detail for an expiry, as a node words it.
 
 func expiryOfMembership(group string) string { return "membership of " + group }
+
+func expiryOfLink(parent string) string { return "link to " + parent }
 
 func expiryOfRole(name, uri string) string { return "role " + name + " on " + uri }
 
