@@ -75,7 +75,7 @@ test('a link is added with limits, moved with them, edited and undone', async ({
   allowError(/status of 400/);
   await field(page, 'Pass').fill(' ');
   await send(page);
-  await expect(dialog(page).locator('footer .error')).toContainText('holders_of');
+  await expect(dialog(page).locator('footer .error')).toContainText('Enter a pass, or clear its checkbox');
   expect(await stored(plans)).toEqual([]);
 
   await field(page, 'Pass').fill('page.pass');
@@ -194,6 +194,8 @@ test('a check names the limits on its path, and the link that blocks', async ({ 
   await signIn(page, node, at(`/console/check?principal=olga&permission=page.read&uri=${draft}`));
   await expect(page.locator('.path-steps .tag')).toHaveText(['up to reader', 'for holders of page.pass']);
   await expectAccessible(page, 'a path with limits');
+  await open(page, at(`resource?uri=${draft}`));
+  await expect(page.getByRole('row', { name: 'olga' }).locator('summary')).toHaveText('2 more links, with limits');
 
   await open(page, at(`check?principal=olga&permission=page.edit&uri=${draft}`));
   await unfold(page);

@@ -64,6 +64,7 @@ export function Chain({ source }: { source: Pick<Source, 'links' | 'more_links'>
           <summary>
             {source.more_links && 'over '}
             {count(rest.length, 'more link')}
+            {rest.some(hasLimits) && ', with limits'}
           </summary>
           <ol>
             {rest.map((link) => (
