@@ -5,8 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
 // TestDeployRandom also has links with limits: mapped ones from each tenant's wall, and the policy's from its hubs.
@@ -24,9 +22,6 @@ var limitsWrites = []string{
 	`DELETE FROM wall_readers WHERE ws = :t AND user_id = :u`,
 }
 
-// limitedKind precedes the pass, if any, in the kind of a limited link's fact. Its role is in who.
-const limitedKind = "limited link "
-
 const (
 	onWall     = `'/ws/' || ws || '/wall'`
 	wallToRoot = onWall + `, '/ws/' || ws || '/root'`
@@ -40,20 +35,20 @@ var limitsParts = []mappingPart{
     - link: {from: ./wall, to: ./root, holders_of: pass, if: restricted}
   wall_readers:
     - grant: {to: "user:{user_id}", permission: pass, on: ./wall}`, []string{
-		`SELECT CASE WHEN restricted THEN '` + limitedKind + `pass' ELSE 'link' END, '', ` + wallToRoot + ` FROM walls`,
+		`SELECT CASE WHEN restricted THEN 'link/pass' ELSE 'link' END, '', ` + wallToRoot + ` FROM walls`,
 		`SELECT 'grant', 'user:' || user_id, ` + onWall + `, 'pass' FROM wall_readers`,
 	}},
 	{`
   walls:
-    - link: {from: ./wall, to: ./root, up_to: "{cap}"}`, []string{`SELECT '` + limitedKind + `', cap, ` + wallToRoot + ` FROM walls`}},
+    - link: {from: ./wall, to: ./root, up_to: "{cap}"}`, []string{`SELECT 'link', cap, ` + wallToRoot + ` FROM walls`}},
 	{`
   walls:
     - link: {from: ./wall, to: ./root, holders_of: pass, up_to: editor}
     - link: {from: ./wall, to: ./root, up_to: viewer, if: not restricted}
   wall_readers:
     - grant: {to: "user:{user_id}", permission: pass, on: ./wall, if: not trusted}`, []string{
-		`SELECT '` + limitedKind + `pass', 'editor', ` + wallToRoot + ` FROM walls`,
-		`SELECT '` + limitedKind + `', 'viewer', ` + wallToRoot + ` FROM walls WHERE NOT restricted`,
+		`SELECT 'link/pass', 'editor', ` + wallToRoot + ` FROM walls`,
+		`SELECT 'link', 'viewer', ` + wallToRoot + ` FROM walls WHERE NOT restricted`,
 		`SELECT 'grant', 'user:' || user_id, ` + onWall + `, 'pass' FROM wall_readers WHERE NOT trusted`,
 	}},
 }
@@ -63,9 +58,9 @@ func (v *deployVersion) linkHubs(random *rand.Rand) {
 	first, limits := fact{"link", "", "/ws/1/hub", "/ws/2/root"}, ""
 	switch random.IntN(3) {
 	case 0:
-		first.kind, first.who, limits = limitedKind, "viewer", ", up_to: viewer"
+		first.who, limits = "viewer", ", up_to: viewer"
 	case 1:
-		first.kind, limits = limitedKind+"pass", ", holders_of: pass"
+		first.kind, limits = linkKind("pass"), ", holders_of: pass"
 	}
 	v.policy += "links: {/ws/1/hub: {parent: /ws/2/root" + limits + "}, /ws/2/hub: [/ws/1/root]}\n"
 	v.policyFacts[first] = 0
@@ -78,24 +73,10 @@ func (v *deployVersion) linkHubs(random *rand.Rand) {
 
 // passesOn reports whether a fact is a link that works for a question about its child.
 func (f facts) passesOn(link fact, q mappedQuestion) bool {
-	pass, isLimited := strings.CutPrefix(link.kind, limitedKind)
-	if !isLimited {
-		return link.kind == "link"
-	}
+	_, pass, _ := strings.Cut(link.kind, "/")
 	_, hasPass := f[fact{"grant", q.who, link.on, pass}]
 	_, isInRole := f[fact{"role", q.permission, "", link.who}]
-	return (pass == "" || hasPass) && (link.who == "" || isInRole)
-}
-
-func (f facts) replayLimitedLink(c *historyv1.Change) {
-	if c.Type != historyv1.RecordType_LIMITED_LINK {
-		return
-	}
-	link := fact{limitedKind + c.Record.GetHoldersOf().GetName(), c.Record.GetUpTo().GetName(), c.ResourceUri, c.Record.GetParentUri()}
-	f[link] = 0
-	if c.Action == historyv1.Action_UNLINKED {
-		delete(f, link)
-	}
+	return link.isLink() && (pass == "" || hasPass) && (link.who == "" || isInRole)
 }
 
 func TestDeployLimitedLinks(t *testing.T) {

@@ -249,9 +249,6 @@ func (r *deployRun) storedWithPolicy() (facts, string) {
 			all[fact{"role", permission, "", role.Name}] = 0
 		}
 	}
-	for _, l := range page.Definitions.LimitedLinks {
-		all[fact{limitedKind + l.GetHoldersOf(), l.GetUpTo(), l.ResourceUri, l.ParentUri}] = 0
-	}
 	for _, rules := range page.Definitions.PermissionRules {
 		for _, required := range rules.AddRequirements {
 			all[fact{"requires", required.Permission, "", rules.Permission}] = 0
@@ -307,7 +304,6 @@ func (r *deployRun) replayHistory(check func()) {
 			for _, c := range event.Changes {
 				r.base.replay(c)
 				r.base.replayPermissions(c)
-				r.base.replayLimitedLink(c)
 				isEnd = isEnd || c.GetRecord().GetName() == "group:"+end
 			}
 			check()
