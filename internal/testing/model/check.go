@@ -52,18 +52,31 @@ type Check struct {
 func (s State) Allowed(checks []Check) []bool {
 	grants, closed, links := map[string][]Item{}, s.Items(Closed), s.Items(Link)
 	stops, rules := s.Items(StopOn), RulesOf(s[WriteRules])
-	isGranted := func(who string, c Check) bool {
+	isStopped := func(who, permission, path string) bool {
+		return slices.ContainsFunc(stops, func(stop Item) bool {
+			return (stop.Who == who || stop.Who == Everyone) && (stop.What == "" || stop.What == permission) && Below(path, stop.Path)
+		})
+	}
+	hasByPath := func(who string, c Check) bool {
 		if _, known := grants[who]; !known {
 			grants[who] = s.grantsOf(who).Items()
 		}
-		isStopped := func(path string) bool {
-			return slices.ContainsFunc(stops, func(stop Item) bool {
-				return (stop.Who == who || stop.Who == Everyone) && (stop.What == "" || stop.What == c.Permission) && Below(path, stop.Path)
-			})
+		return slices.ContainsFunc(grants[who], func(g Item) bool { return s.gives(g.What, c) && counts(g.Path, c.Path, closed) })
+	}
+	// A check without an amount meets no condition, and neither a pass nor a role's limit counts a conditional role. Like a requirement, a
+	// pass that everyone has counts for a group.
+	passesOn := func(l Item, who, permission string) bool {
+		pass := Check{Permission: l.Pass, Path: l.Path}
+		hasPass := l.Pass == "" || !isStopped(who, l.Pass, l.Path) && (hasByPath(who, pass) || hasByPath(Everyone, pass))
+		return hasPass && (l.UpTo == "" || s.gives(l.UpTo, Check{Permission: permission})) && !isStopped(who, permission, l.What)
+	}
+	isGranted := func(who string, c Check) bool {
+		if s.isBlocked(who) || isStopped(who, c.Permission, c.Path) {
+			return false
 		}
-		unstopped := slices.DeleteFunc(slices.Clone(links), func(l Item) bool { return isStopped(l.What) })
-		return !s.isBlocked(who) && !isStopped(c.Path) && slices.ContainsFunc(ancestors(c.Path, unstopped, closed), func(path string) bool {
-			return slices.ContainsFunc(grants[who], func(g Item) bool { return s.gives(g.What, c) && counts(g.Path, path, closed) })
+		working := slices.DeleteFunc(slices.Clone(links), func(l Item) bool { return !passesOn(l, who, c.Permission) })
+		return slices.ContainsFunc(ancestors(c.Path, working, closed), func(path string) bool {
+			return hasByPath(who, Check{Permission: c.Permission, Path: path, Amount: c.Amount})
 		})
 	}
 	// Grants to everyone meet a requirement for a group, too.

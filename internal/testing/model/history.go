@@ -18,6 +18,7 @@ type Action struct {
 	Verb     Verb
 	From, To string // a removal has only From, unless it is that of a principal from the resource To
 	Names    []Item // that it sets or removes, even if they are so already
+	Unlinks  Item   // the ends of the links that it removes, whatever limits they have or had
 	InCalls  bool   // it makes one call for the memberships and one for the rest, and an undo can revert one of them completely
 }
 
@@ -114,6 +115,11 @@ func (c *command) removes(i Item) bool {
 		}
 	}
 	return c.deletes(Item{Kind: Group, Who: i.Who}) && i.Kind != Group || i.Kind == Member && c.deletes(Item{Kind: Group, Who: i.What})
+}
+
+// names reports whether a command has decided on an item, even if that was so already.
+func (c *command) names(i Item) bool {
+	return slices.Contains(c.Names, i) || i.Kind == Link && i.Ends() == c.Unlinks
 }
 
 func (c *command) deletes(definition Item) bool {

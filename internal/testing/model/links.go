@@ -19,6 +19,37 @@ func ancestors(path string, links, closed []Item) []string {
 	return all
 }
 
+// HasLimits reports whether an item is a link with a pass or a role.
+func (i Item) HasLimits() bool { return i.Pass != "" || i.UpTo != "" }
+
+// Ends returns the link between the same resources that has no limits.
+func (i Item) Ends() Item { return Item{Kind: Link, Path: i.Path, What: i.What} }
+
+// Between returns all links that have the ends of one.
+func (s State) Between(link Item) []Item {
+	return s.Where(func(i Item) bool { return i.Kind == Link && i.Ends() == link.Ends() }).Items()
+}
+
+// HasLimits reports whether any link has limits.
+func (s State) HasLimits() bool { return len(s.Where(Item.HasLimits)) > 0 }
+
+// Unlink is remit resource unlink, which takes all links to a parent.
+func (s State) Unlink(link Item) State {
+	return s.Without(func(i Item) bool { return i.Kind == Link && i.Ends() == link.Ends() })
+}
+
+// MoveLinks is remit resource link --from. Each link keeps its limits and its expiry. It also returns the links at the new parent.
+func (s State) MoveLinks(from Item, parent string) (next State, moved []Item) {
+	next = s.Unlink(from)
+	for _, old := range s.Between(from) {
+		l := old
+		l.What = parent
+		next = next.Add(State{l: s[old]})
+		moved = append(moved, l)
+	}
+	return next, moved
+}
+
 // HasCycle reports whether a resource would inherit from itself if none were closed.
 func (s State) HasCycle() bool {
 	links := s.Items(Link)
@@ -36,12 +67,13 @@ func (s State) HasLinks(resource string) bool {
 const (
 	Relinked   Outcome = "undo inverts a link or an unlink"
 	MovedAgain Outcome = "undo moves a resource back to its parent"
+	Relimited  Outcome = "undo gives a link its limits back"
 	Reparented Outcome = "conflict: the resource has other parents"
 	EndIsGone  Outcome = "conflict: an end of the link was moved or removed"
 )
 
 // joinLinks makes one edit of all changes to the parents of a resource that gets one back. It stays if others have taken a parent away, or
-// have added one beside which this one would be a second.
+// have added one beside which this one would be a second, or one with other limits to the same parent.
 func (u *Undo) joinLinks() {
 	joined := map[string]bool{}
 	for _, e := range u.edits {
@@ -54,7 +86,7 @@ func (u *Undo) joinLinks() {
 				oldest = min(oldest, other.reverts[len(other.reverts)-1].number)
 			}
 		}
-		var isStuck, linked, unlinked, isMove bool
+		var isStuck, linked, unlinked, isMove, isRelinked bool
 		for i, f := range u.fates {
 			if i.Kind != Link || i.Path != e.item.Path {
 				continue
@@ -62,15 +94,21 @@ func (u *Undo) joinLinks() {
 			since := slices.DeleteFunc(slices.Clone(f.changes), func(v *version) bool { return v.before == v.after || v.number < oldest })
 			if n := len(since); n > 0 {
 				linked, unlinked = linked || since[n-1].after > since[0].before, unlinked || since[n-1].after < since[0].before
+				isRelinked = isRelinked || since[n-1].after > since[0].before && u.regains(i)
 			}
 			if other := u.editOf(i); other != nil && other.stays {
 				isStuck = true
 			} else if other != nil && other != e && other.have != other.want {
-				e.with, isMove = append(e.with, other), isMove || !other.gives()
+				e.with, isMove = append(e.with, other), isMove || other.want == Absent
 			}
 		}
-		if joined[e.item.Path] = true; isStuck || unlinked || linked && !isMove {
+		if joined[e.item.Path] = true; isStuck || isRelinked || unlinked || linked && !isMove {
 			u.keep(e, Reparented)
 		}
 	}
+}
+
+// regains reports whether the undo gives back a link that has the ends of one.
+func (u *Undo) regains(link Item) bool {
+	return slices.ContainsFunc(u.edits, func(e *edit) bool { return e.item.Kind == Link && e.item.Ends() == link.Ends() && e.gives() })
 }

@@ -193,7 +193,7 @@ func (r *modelRun) moveBetween(from, to string) {
 func (r *modelRun) close() {
 	s, path := r.project.State, r.someResource()
 	mark := model.Item{Kind: model.Closed, Path: path}
-	if r.oneIn(3) || r.project.State.HasRules() {
+	if r.oneIn(3) || s.HasRules() || r.limits {
 		r.set("resource close", mark, model.Never, "resource close %s --yes", path)
 		return
 	}

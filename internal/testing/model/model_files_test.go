@@ -321,7 +321,7 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 		scopes[scope][section][strings.TrimSuffix(name, "@"+scope)] = definition
 	}
 	everyone, grants := map[string][]object{}, map[string]map[string][]object{}
-	links := map[string][]string{}
+	links := map[string][]any{}
 	for _, p := range model.Permissions {
 		permissions[p] = ""
 	}
@@ -348,7 +348,7 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 			}
 			define("groups", groups, i.Who, object{"members": members})
 		case i.Kind == model.Link:
-			links[i.Path] = append(links[i.Path], i.What)
+			links[i.Path] = append(links[i.Path], linkInPolicy(i, file.Items[i]))
 		case i.Kind == model.Closed:
 			closed = append(closed, i.Path)
 		case i.Kind == model.Grant && i.Who == model.Everyone:

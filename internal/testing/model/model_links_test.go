@@ -38,8 +38,7 @@ func (r *modelRun) relink(name string, named []model.Item, next model.State, for
 }
 
 func (r *modelRun) link() {
-	l := r.anyLink()
-	r.relink("resource link", []model.Item{l}, r.project.State.Set(l, model.Never), "resource link %s --to %s", l.Path, l.What)
+	r.addLink("resource link", r.anyLink(), model.Never)
 }
 
 func (r *modelRun) moveToParent() {
@@ -47,19 +46,25 @@ func (r *modelRun) moveToParent() {
 	if !ok {
 		return
 	}
-	s, l := r.project.State, model.Item{Kind: model.Link, Path: old.Path, What: oneOf(r, modelResources)}
-	command := fmt.Sprintf("resource link %s --to %s --from %s --yes", l.Path, l.What, old.What)
-	if !s.Has(old) {
+	parent := oneOf(r, modelResources)
+	command := fmt.Sprintf("resource link %s --to %s --from %s --yes", old.Path, parent, old.What)
+	next, moved := r.project.State.MoveLinks(old, parent)
+	if len(moved) == 0 {
 		r.rejected("%s", command)
 		r.cover("move from no parent")
 		return
 	}
-	r.relink("resource link --from", []model.Item{l}, s.Set(old, model.Absent).Set(l, model.Never), "%s", command)
+	name := "resource link --from"
+	if slices.ContainsFunc(moved, model.Item.HasLimits) {
+		name = "move with limits"
+	}
+	r.relink(name, moved, next, "%s%s", command, r.besideOthers(next, moved, command))
 }
 
 func (r *modelRun) unlink() {
 	if l, ok := r.recent(model.Link); ok {
-		r.set("resource unlink", l, model.Absent, "resource unlink %s --from %s --yes", l.Path, l.What)
+		action := model.Action{Names: []model.Item{l.Ends()}, Unlinks: l.Ends()}
+		r.change("resource unlink", action, r.project.State.Unlink(l), "resource unlink %s --from %s --yes", l.Path, l.What)
 	}
 }
 
@@ -86,8 +91,16 @@ func (r *modelRun) importLinks() {
 	if r.oneIn(2) {
 		s, flags = s.Without(func(i model.Item) bool { return i.Kind == model.Link && model.Below(i.Path, l.Path) }), "--yes --replace-below "+l.Path
 	}
-	if rows := (model.State{l: model.Never}); r.isNewImport(rows, flags) {
-		r.relink("import --links", nil, s.Add(rows), "import %s --links %s", r.write("csv", "resource,parent\n"+l.Path+","+l.What+"\n"), flags)
+	rows := model.State{l: model.Never}
+	if !r.isNewImport(rows, flags) {
+		return
+	}
+	path := r.write("csv", "resource,parent\n"+l.Path+","+l.What+"\n")
+	liftsLimits := !r.project.State.Has(l) && len(r.project.State.Between(l)) > 0
+	if next := s.Add(rows); liftsLimits || len(next.Between(l)) > 1 {
+		r.rejected("import %s --links %s", path, flags)
+	} else {
+		r.relink("import --links", nil, next, "import %s --links %s", path, flags)
 	}
 }
 
@@ -96,8 +109,12 @@ func (r *modelRun) withEditedLinks(items model.State, owns string) model.State {
 	if links := items.Items(model.Link); len(links) > 0 && r.oneIn(2) {
 		items = items.Set(oneOf(r, links), model.Absent)
 	}
-	if l := r.anyLink(); model.Below(l.Path, owns) && !r.project.State.Set(l, model.Never).HasCycle() {
-		items = items.Set(l, model.Never)
+	l, expiry := r.anyLink(), model.Never
+	if r.limits && r.oneIn(2) {
+		l, expiry = r.someLimitedLink()
+	}
+	if model.Below(l.Path, owns) && !r.project.State.Set(l, expiry).HasCycle() {
+		items = items.Set(l, expiry)
 	}
 	return items
 }

@@ -42,6 +42,7 @@ type modelNode struct {
 func startModelRun(t *testing.T, seed uint64) *modelRun {
 	r := &modelRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, seed: seed, scopes: seed%10 >= 6, links: seed%10 == 0 || seed%10 == 8, covered: map[string]int{}}
 	r.rules = seed%20 >= 9
+	r.limits = r.links && seed%40 >= 20
 	r.dir, r.Node = t.TempDir(), clitest.StartEmptyNode(t)
 
 	secret := regexp.MustCompile(`remit_\S+`)
@@ -209,6 +210,13 @@ func (r *modelRun) readDefinitions(s model.State, d *changesv1.Definitions) {
 	}
 	for _, link := range d.GetLinks() {
 		s[model.Item{Kind: model.Link, Path: link.ResourceUri, What: link.ParentUri}] = model.Never
+	}
+	for _, link := range d.GetLimitedLinks() {
+		l := model.Item{Kind: model.Link, Path: link.ResourceUri, What: link.ParentUri, Pass: link.GetHoldersOf(), UpTo: link.GetUpTo()}
+		s[l] = model.Never
+		if link.Until != nil {
+			s[l] = model.Expiry(link.Until.AsTime().UnixMilli())
+		}
 	}
 	for _, path := range d.GetClosedResources() {
 		s[model.Item{Kind: model.Closed, Path: path}] = model.Never

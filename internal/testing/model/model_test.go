@@ -44,14 +44,15 @@ var modelCoverage = []string{
 
 // TestModel_Long runs random commands against a real node, and after each compares what is stored and all checks with a naive model.
 // REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one. Seeds that end in 6 to 9 use scopes, and
-// those that end in 0 or 8 use links. Of every 20, those from 9 on use requirements and stops on resources.
+// those that end in 0 or 8 use links. Of every 20, those from 9 on use requirements and stops on resources. Of every 40, those
+// from 20 on give their links limits.
 func TestModel_Long(t *testing.T) {
 	testsize.Slow(t)
 	repeated := os.Getenv("REMIT_MODEL_SEED")
 	var mu sync.Mutex
 	covered := map[string]int{}
 	t.Cleanup(func() { // after the parallel runs
-		wanted := slices.Concat(modelCoverage, modelScopeCoverage, modelLinkCoverage, modelRuleCoverage)
+		wanted := slices.Concat(modelCoverage, modelScopeCoverage, modelLinkCoverage, modelLimitCoverage, modelRuleCoverage)
 		for _, outcome := range model.Outcomes {
 			wanted = append(wanted, string(outcome))
 		}
@@ -89,6 +90,7 @@ func modelSeeds(t *testing.T, repeated string) (seeds []uint64) {
 	}
 	if repeated == "" {
 		add(0, 12)
+		seeds = append(seeds, 20, 28, 30)
 		add(rand.Uint64N(1e9), testsize.Of[uint64](0, 20))
 		return seeds
 	}
@@ -110,6 +112,7 @@ type modelRun struct {
 	seed      uint64
 	scopes    bool // whether the project uses them
 	links     bool // likewise
+	limits    bool // likewise, for limits and expiries of links
 	rules     bool // likewise, for requirements and stops on resources
 	project   model.Project
 	changes   []modelChange // those that can be undone
@@ -135,6 +138,9 @@ func (r *modelRun) step() {
 	}
 	if r.links {
 		steps = slices.Concat(steps, modelLinkSteps)
+	}
+	if r.limits {
+		steps = slices.Concat(steps, modelLimitSteps)
 	}
 	if r.rules {
 		steps = slices.Concat(steps, modelRuleSteps)

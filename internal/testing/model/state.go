@@ -22,7 +22,7 @@ const (
 	Member Kind = "member"  // Who is in the group What
 	Grant  Kind = "grant"   // Who has What, a role or a permission, on Path
 	Closed Kind = "closed"  // Path
-	Link   Kind = "link"    // Path inherits from the parent What
+	Link   Kind = "link"    // Path inherits from the parent What, for the holders of Pass and up to the role UpTo
 	Stop   Kind = "stop"    // Who
 	StopOn Kind = "stop on" // Who is stopped on Path, for the permission What or for all
 	Rules  Kind = "rules"   // of the permission What, if it has any: see RulesOf
@@ -42,10 +42,15 @@ const Everyone = "(everyone)"
 type Item struct {
 	Kind            Kind
 	Who, What, Path string
+	Pass, UpTo      string // the limits of a link, if it has any
 }
 
 func (i Item) String() string {
-	return strings.Join(strings.Fields(fmt.Sprint(i.Kind, " ", i.Who, " ", i.What, " ", i.Path)), " ")
+	text := strings.Join(strings.Fields(fmt.Sprint(i.Kind, " ", i.Who, " ", i.What, " ", i.Path)), " ")
+	if i.HasLimits() {
+		text += fmt.Sprintf(" (pass %q, up to %q)", i.Pass, i.UpTo)
+	}
+	return text
 }
 
 // uses reports whether an item is a grant or membership that names a role or group.
@@ -99,7 +104,8 @@ func (s State) Items(kinds ...Kind) []Item {
 }
 
 func compareItems(a, b Item) int {
-	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Who, b.Who), cmp.Compare(a.What, b.What), cmp.Compare(a.Path, b.Path))
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Who, b.Who), cmp.Compare(a.What, b.What), cmp.Compare(a.Path, b.Path),
+		cmp.Compare(a.Pass, b.Pass), cmp.Compare(a.UpTo, b.UpTo))
 }
 
 // Where keeps the items that match.

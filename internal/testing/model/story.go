@@ -55,7 +55,7 @@ func (u *Undo) tellStories() map[Item]*version {
 			relocate(stories, c)
 		}
 		for i, story := range stories {
-			if slices.Contains(c.changed, i) && !isFollowed || u.stands(c) && (slices.Contains(c.Names, i) || slices.Contains(c.idle, i)) {
+			if slices.Contains(c.changed, i) && !isFollowed || u.stands(c) && (c.names(i) || slices.Contains(c.idle, i)) {
 				story = &version{command: c, item: i, before: c.before[i], after: c.after[i], prev: story}
 				if c.Verb == Undid && !u.selected[c.number] {
 					story.restored = rewind(story.prev, c)

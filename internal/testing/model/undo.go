@@ -299,6 +299,7 @@ func (u *Undo) noteMade(e *edit, next State) {
 	u.note(Ruled, e.item.Kind == Rules)
 	u.note(Relinked, e.item.Kind == Link)
 	u.note(MovedAgain, len(e.with) > 0)
+	u.note(Relimited, e.item.HasLimits() && slices.ContainsFunc(e.with, func(other *edit) bool { return other.item.What == e.item.What }))
 }
 
 // finish says which commands an undo has reverted, and how far, and records it unless there was nothing to do.
