@@ -77,7 +77,7 @@ func (c *Connection) adviseInCommands(explained *cli.Failure, request any) {
 	case "LINK_NOT_FOUND":
 		explained.Hint = "remit resource show lists the parents of a resource; omit --from to add a parent"
 	case "LINK_LIMITED":
-		explained.Hint = "remit resource link keeps the limits if the key can read them, which requires principal.assignment.get on the resource"
+		explained.Hint = "remit resource link keeps the limits if the key can read them, with principal.assignment.get on the resource"
 	case "LINK_CYCLE":
 		explained.Hint = "a resource also inherits from those above its path; remit resource unlink removes a link of the cycle"
 	case mappedRecord:

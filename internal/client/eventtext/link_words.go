@@ -64,7 +64,8 @@ func allTermWords(r *historyv1.Record) string {
 }
 
 func linkName(c *historyv1.Change) string {
-	return fmt.Sprintf("the link from %s to %s%s", linkEnd(c.GetResourceUri()), linkEnd(c.GetRecord().GetParentUri()), limitWords(c.GetRecord()))
+	link := c.GetRecord()
+	return fmt.Sprintf("the link from %s to %s%s", linkEnd(c.GetResourceUri()), linkEnd(link.GetParentUri()), limitWords(link))
 }
 
 func linkWords(c *historyv1.Change) string {

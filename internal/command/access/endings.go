@@ -2,7 +2,6 @@ package access
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -93,7 +92,8 @@ func (e *ending) describe(c *api.Connection, until string) (what, extend string)
 	switch {
 	case e.GetLink() != nil:
 		link := e.GetLink()
-		flags := slices.Concat([]string{"--to", link.GetParentUri()}, limitsOf(link).flags(), []string{"--until", until})
+		flags := append([]string{"--to", link.GetParentUri()}, limitsOf(link).flags()...)
+		flags = append(flags, "--until", until, "--keep-other-links")
 		return api.DescribeLink(link), c.Command("resource link", []string{link.GetResourceUri()}, flags...)
 	case e.GetGroup() != "":
 		return "member of " + cli.Name(e.GetGroup()), c.Command("group add", []string{e.GetGroup(), e.GetPrincipalId()}, "--until", until)

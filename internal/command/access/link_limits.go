@@ -48,7 +48,9 @@ func limitsOf(link *permissionsv1.Link) linkLimits {
 func (l linkLimits) isZero() bool { return l == linkLimits{} }
 
 func (l linkLimits) between(child, parent string) *permissionsv1.Link {
-	return &permissionsv1.Link{ResourceUri: child, ParentUri: parent, HoldersOf: api.Given(string(l.holdersOf)), UpTo: api.Given(string(l.upTo))}
+	return &permissionsv1.Link{
+		ResourceUri: child, ParentUri: parent, HoldersOf: api.Given(string(l.holdersOf)), UpTo: api.Given(string(l.upTo)),
+	}
 }
 
 // flags returns the flags that give a link these limits.

@@ -40,7 +40,8 @@ func TestLimitsSurviveMoves(t *testing.T) {
 	clitest.ExpectAccess(t, "anna document.write /page; !ben document.read /page")
 
 	const replace = "resource link /page --to /space --from /space --yes"
-	says(t, 0, replace+" --up-to viewer", "linked /page to /space for holders of pass up to role viewer until 2097", "instead of for holders of pass until")
+	says(t, 0, replace+" --up-to viewer", "linked /page to /space for holders of pass up to role viewer until 2097",
+		"instead of for holders of pass until")
 	expectLimitedLinks(t, "/page,,,/space,pass,viewer,"+linkEnd+"\n")
 	says(t, 0, replace+" --remove-limit holders-of --until 2096-06-01T00:00:00Z")
 	expectLimitedLinks(t, "/page,,,/space,,viewer,2096-06-01T00:00:00Z\n")
@@ -60,7 +61,8 @@ func TestLimitsSurviveMoves(t *testing.T) {
 func TestSecondLinkNeedsAFlag(t *testing.T) {
 	t.Parallel()
 	startWiki(t)
-	clitest.Stage(t, "resource link /page --to /space", "resource link /shared --to /space --up-to viewer", "resource link /shared --to /other")
+	clitest.Stage(t, "resource link /page --to /space", "resource link /shared --to /space --up-to viewer",
+		"resource link /shared --to /other")
 	for command, want := range map[string]string{
 		"/page --to /space --holders-of pass":        "run: remit resource link /page --to /space --from /space --holders-of pass\n",
 		"/page --to /space --up-to viewer --dry-run": "already linked to /space without limits",
@@ -129,14 +131,18 @@ func TestQueriesShowLimits(t *testing.T) {
 	clitest.Stage(t, "resource link /page --to /space --holders-of pass", "resource link /sub --to /page --up-to viewer --until "+linkEnd,
 		"resource link /other --to /page", "resource name /page Salaries")
 	const chain = "role writer on /space via /sub -(up to role viewer)-> /page -(for holders of pass)-> /space until 2097"
-	for _, query := range []string{"check anna document.read --on /sub --explain", "who document.read --on /sub", "where anna document.read"} {
+	for _, query := range []string{
+		"check anna document.read --on /sub --explain", "who document.read --on /sub", "where anna document.read",
+	} {
 		says(t, 0, query, chain)
 	}
 	says(t, 1, "check ben document.read --on /sub --details", "only for holders of pass",
-		"the link from /page to /space for holders of pass does not apply: ben does not have pass on /page", "Salaries", "that limit blocks "+chain)
+		"the link from /page to /space for holders of pass does not apply: ben does not have pass on /page", "Salaries",
+		"that limit blocks "+chain)
 	says(t, 1, "check anna document.write --on /sub --details", "up to role viewer does not apply: that role does not have document.write")
 
-	says(t, 0, "resource show /page", "Parents:   /space for holders of pass\n", "Children:  /other\n           /sub up to role viewer until 2097")
+	says(t, 0, "resource show /page", "Parents:   /space for holders of pass\n",
+		"Children:  /other\n           /sub up to role viewer until 2097")
 	says(t, 0, "resource show /page -o json", `"parents": []`, `"limited_parents": [`, `"holders_of": "pass"`, `"until": "`+linkEnd)
 	says(t, 0, "resource show /page --limit 1", "--cursor")
 	says(t, 0, "resource find salar", "/space for holders of pass")

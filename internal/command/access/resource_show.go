@@ -109,7 +109,8 @@ all access to it.`,
 					closed = "yes, so it inherits nothing"
 				}
 				return cli.WriteFields(cmd.OutOrStdout(), cli.Named("Resource", r.URI), cli.Named("Name", r.Name), typeField, cli.Line("Closed", closed),
-					stopsField(c, stops), resourceField("Parents", r.Parents, r.LimitedParents), resourceField("Children", r.Children, r.LimitedChildren))
+					stopsField(c, stops), resourceField("Parents", r.Parents, r.LimitedParents),
+					resourceField("Children", r.Children, r.LimitedChildren))
 			})
 		})),
 	}

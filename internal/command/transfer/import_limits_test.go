@@ -28,12 +28,15 @@ func TestLimitedLinksRoundTrip(t *testing.T) {
 	t.Parallel()
 	startWithPass(t)
 	clitest.Stage(t, "role create =viewer --permission document.read")
-	const all = "/f/1,/f/0,,,,,\n/f/1,,,/f/0,,'=viewer,\n/f/2,,,/f/1,pass,viewer," + linkEnd + "\n/f/3,,,/f/1,,," + linkEnd + "\n/f/1,,Top,,,,\n"
+	const all = "/f/1,/f/0,,,,,\n/f/1,,,/f/0,,'=viewer,\n/f/2,,,/f/1,pass,viewer," + linkEnd +
+		"\n/f/3,,,/f/1,,," + linkEnd + "\n/f/1,,Top,,,,\n"
 	clitest.Says(t, cli.ExitOK, importing(t, limitsHeader+all), "5 changes")
 	backup := filepath.Join(t.TempDir(), "backup.snapshot")
 	clitest.Stage(t, "snapshot save "+backup)
 	for _, export := range [][]string{{"export", "--on", "/f"}, {"export", "--on", "/f", "--backup", backup}} {
-		for flags, load := range map[string][]string{"--links": {"import"}, "--links --format jsonl": {"import"}, "--format yaml": {"apply", "-f"}} {
+		for flags, load := range map[string][]string{
+			"--links": {"import"}, "--links --format jsonl": {"import"}, "--format yaml": {"apply", "-f"},
+		} {
 			file := clitest.Saved(t, "copy", clitest.Succeeds(t, append(export, strings.Fields(flags)...)...).Stdout)
 			clitest.Says(t, cli.ExitOK, importing(t, linksHeader, "--replace-below", "/", "--yes"), "5 changes")
 			clitest.Says(t, cli.ExitOK, append(load, file))
@@ -73,7 +76,8 @@ func TestLimitsAreNeverDropped(t *testing.T) {
 func TestImportChangesLimits(t *testing.T) {
 	t.Parallel()
 	startWithPass(t)
-	clitest.Stage(t, "resource link /f/1 --to /p", "resource link /f/2 --to /p --up-to viewer", "resource link /g --to /p --until 2098-01-01T00:00:00Z")
+	clitest.Stage(t, "resource link /f/1 --to /p", "resource link /f/2 --to /p --up-to viewer",
+		"resource link /g --to /p --until 2098-01-01T00:00:00Z")
 	const restricted, plain = limitsHeader + "/f/1,,,/p,pass,,\n", "resource,parent\n/f/2,/p\n"
 	clitest.Says(t, cli.ExitError, importing(t, restricted), "line 2: the resource already has a link", "/f/1 to /p without limits")
 	clitest.Says(t, cli.ExitError, importing(t, plain), "/f/2 to /p up to role viewer")
@@ -81,11 +85,13 @@ func TestImportChangesLimits(t *testing.T) {
 
 	// Outside the replaced subtree, an import never shortens a link.
 	replace := importing(t, restricted+"/f/2,,,/p,,viewer,"+linkEnd+"\n/g,,,/p,,,"+linkEnd+"\n", "--replace-below", "/f")
-	clitest.Says(t, cli.ExitOK, append(replace, "--dry-run"), "1 link would be removed\n  /f/1 to /p\n", "added\n  /f/1 to /p for holders of pass\n",
+	clitest.Says(t, cli.ExitOK, append(replace, "--dry-run"), "1 link would be removed\n  /f/1 to /p\n",
+		"added\n  /f/1 to /p for holders of pass\n",
 		"1 link would get a different expiry\n  /f/2 to /p up to role viewer until 2097")
 	clitest.Says(t, cli.ExitOK, replace, "3 changes")
 	wantLimitedLinks(t, "/f/1,,,/p,pass,,\n/f/2,,,/p,,viewer,"+linkEnd+"\n/g,,,/p,,,2098-01-01T00:00:00Z\n")
 
-	clitest.Says(t, cli.ExitOK, importing(t, limitsHeader+"/g,/p,,,,,\n/f/2,,,/p,,viewer,\n/h,,,/p,,,2020-01-01T00:00:00Z\n"), "2 changes; skipped 1")
+	clitest.Says(t, cli.ExitOK, importing(t, limitsHeader+"/g,/p,,,,,\n/f/2,,,/p,,viewer,\n/h,,,/p,,,2020-01-01T00:00:00Z\n"),
+		"2 changes; skipped 1")
 	wantLimitedLinks(t, "/g,/p,,,,,\n/f/1,,,/p,pass,,\n/f/2,,,/p,,viewer,\n")
 }

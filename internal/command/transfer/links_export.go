@@ -24,7 +24,8 @@ func writeLinks(w io.Writer, format string, all pages) error {
 		cells := []string{row.ResourceUri, row.GetParentUri(), table.Text(row.GetDisplayName())}
 		if row.LimitedParentUri != nil {
 			header = limitedLinkColumns
-			cells = append(cells, row.GetLimitedParentUri(), row.GetHoldersOf(), table.Text(row.GetUpTo()), planner.ExpiryOf(row.Until).String())
+			expiry := planner.ExpiryOf(row.Until).String()
+			cells = append(cells, row.GetLimitedParentUri(), row.GetHoldersOf(), table.Text(row.GetUpTo()), expiry)
 		}
 		rows = append(rows, cells)
 		return nil

@@ -25,8 +25,9 @@ func (c *columns) isLimitKey(key string) bool {
 func (l *layout) checkLimitColumns() error {
 	for _, f := range []field{holdersOf, upTo, until} {
 		if l.has(f) && !l.has(limitedParent) {
+			name := l.header[l.places[f][0]]
 			return &cli.Failure{
-				Message: fmt.Sprintf("the column %s limits links, but the table has no column %s", cli.Name(l.header[l.places[f][0]]), limitedParent),
+				Message: fmt.Sprintf("the column %s limits links, but the table has no column %s", cli.Name(name), limitedParent),
 				Hint:    "put the parents of links that have limits or expire into a column limited_parent, and the others into parent",
 			}
 		}

@@ -246,13 +246,14 @@ func TestLinksReturnByTheirLimits(t *testing.T) {
 	clitest.StartEmptyNode(t)
 	clitest.Stage(t, "permission create pass", "role create viewer --permission pass", "role create guest --permission pass",
 		"resource link /a --to /p", "resource link /b --to /p --holders-of pass --up-to viewer", "resource link /c --to /p --up-to guest",
-		"resource link /kept --to /p --up-to viewer")
+		"resource link /kept --to /p --up-to viewer", "resource link /d --to /p --up-to viewer")
 	backup := save(t)
 	clitest.Stage(t, "resource link /a --to /p --from /p --holders-of pass --yes --reason restricted",
-		"resource unlink /b --from /p --yes --reason unshared", "role delete guest --yes --reason retired")
+		"resource unlink /b --from /p --yes --reason unshared", "role delete guest --yes --reason retired",
+		"resource unlink /d --from /p --at 2097-01-01 --yes --reason shortened")
 	text := clitest.Remit(t, "snapshot", "restore", backup, "--dry-run").Stderr
 	expectTexts(t, text, "/a (to /p)", "/b (to /p for holders of pass up to role viewer)", "/c (to /p up to role guest)",
-		"restricted", "unshared", "retired")
+		"restricted", "unshared", "retired", "/d (link to /p)", "shortened")
 	if strings.Contains(text, "/kept") {
 		t.Errorf("a link that both states have is listed:\n%s", text)
 	}

@@ -21,7 +21,8 @@ func (m maskedRecords) add(e *fsm.Entry) {
 			one := c
 			if c.Type != fsm.TypeLink { // whose role and permission are the limits of one record
 				one.Grant.Roles = slices.DeleteFunc(slices.Clone(c.Grant.Roles), func(x *fsm.Role) bool { return x.ID != r.ID })
-				one.Grant.Permissions = slices.DeleteFunc(slices.Clone(c.Grant.Permissions), func(x *fsm.Permission) bool { return x.ID != r.ID })
+				isOther := func(x *fsm.Permission) bool { return x.ID != r.ID }
+				one.Grant.Permissions = slices.DeleteFunc(slices.Clone(c.Grant.Permissions), isOther)
 			}
 			m[r.Hash(c.Project)] = &one
 		}

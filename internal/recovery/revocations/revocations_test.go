@@ -103,7 +103,8 @@ func TestEachKindFromEachSource(t *testing.T) {
 		},
 		"link with a newer role": {
 			"resource link /a --to /b",
-			"role create new --permission read; resource link /a --to /b --keep-other-links --up-to new; resource unlink /a --from /b --up-to new --yes", "",
+			"role create new --permission read; resource link /a --to /b --keep-other-links --up-to new;" +
+				"resource unlink /a --from /b --up-to new --yes", "",
 		},
 		"restrictions": {"", "stop ben; stop --everyone --on /ws/1 --permission read --yes; resource close /ws/2/x --yes",
 			"close /ws/2/x; stop ben; stop everyone on /ws/1 for read"},

@@ -20,7 +20,8 @@ func TestLimitedLinksReturnWithTheirLimits(t *testing.T) {
 	t.Parallel()
 	const limited = "eve read /ws/1/page; !eve manage /ws/1/page; !finn read /ws/1/page"
 	for name, c := range map[string]sinceCase{
-		"unchanged definitions": {"", "", limited, "add link from /ws/1/page to /ws/1/team for holders of pass up to role viewer until 2097"},
+		"unchanged definitions": {"", "", limited, "add link from /ws/1/page to /ws/1/team " +
+			"for holders of pass up to role viewer until 2097"},
 		"renamed definitions": {
 			"", "permission update pass --rename ticket; role update viewer --rename reader; role create viewer --permission manage",
 			limited, "for holders of ticket up to role reader",
@@ -63,7 +64,9 @@ func TestNewerLimitsStay(t *testing.T) {
 		"pass":          {linkPage, replaceLink + " --holders-of pass", restricted, "for holders of pass: it stands in"},
 		"role":          {linkPage, replaceLink + " --up-to viewer", viewers, "a link with other limits has taken its place"},
 		"narrower role": {linkPage + " --up-to admin", replaceLink + " --up-to viewer", viewers, "up to role viewer: it stands in"},
-		"newer role":    {linkPage, "role create guest --scope /ws/1 --permission read;" + replaceLink + " --up-to guest@/ws/1", viewers, ""},
+		"newer role": {
+			linkPage, "role create guest --scope /ws/1 --permission read;" + replaceLink + " --up-to guest@/ws/1", viewers, "",
+		},
 		"created again": {linkPage, "resource remove /ws/1/page --yes;" + linkPage + " --up-to viewer", viewers, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -23,8 +23,8 @@ func (b *builder) keepSubstitutes(then *access) {
 	b.noteLockedOut(newer, then)
 }
 
-// keepSubstituteLinks keeps a link that has been limited since. It also keeps a resource under the parent to which it has been moved, if that
-// parent is the more private one.
+// keepSubstituteLinks keeps a link that has been limited since. It also keeps a resource under the parent to which it has been moved, if
+// that parent is the more private one.
 func (b *builder) keepSubstituteLinks(newer []planner.Record, then *access) {
 	isCut := func(link planner.Record) bool { return !b.desired.Has(link) }
 	for _, r := range newer {
