@@ -120,7 +120,8 @@ var namedProposals = []proposal{
 		before: "has more grants there: ", after: " lists them", shows: "/held/own-NUMBER"},
 	{site: "access/grants.go where", not: []string{"key:"}, ask: "grants --below /nothing -- NAME",
 		before: "not listed: ", after: " shows", shows: "/held/own-NUMBER"},
-	{site: "access/link.go resource show", ask: "resource unlink URI --from /nothing", before: "its parents: ", after: atEnd, shows: "Parents:"},
+	{site: "access/unlink.go resource show", ask: "resource unlink URI --from /nothing",
+		before: "its parents: ", after: atEnd, shows: "Parents:"},
 	{site: "role/role.go role update", ask: "role create -- NAME",
 		before: "hint: ", after: " adds to it", fill: map[string]string{"X": "document.write"},
 		then: "role get -- NAME", shows: "document.write"},
@@ -281,6 +282,8 @@ var comparedProposals = []string{
 	"role/split.go permission create", "role/split.go permission delete", // TestInterruptedSplit
 	"access/explain.go sync why", // TestExplanationPointsToTheRows
 	"api/advice.go sync why",     // TestOffboardingRemovesWhatItCanAndFails
+	// TestLinkExpiry and TestSecondLinkNeedsAFlag compare these.
+	"access/endings.go resource link", "access/link.go resource unlink", "access/link_plan.go resource link",
 	// The tests of internal/recovery/impact run or compare these.
 	"impact/keys.go admin grant", "impact/keys.go command", "impact/keys.go login scim", "impact/keys.go start",
 	"impact/losses.go apply", "impact/losses.go deploy", "impact/losses.go export", "impact/losses.go organisation create",

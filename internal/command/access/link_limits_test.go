@@ -96,6 +96,7 @@ func TestLimitMistakes(t *testing.T) {
 	}
 	clitest.Says(t, cli.ExitError, []string{"resource", "link", "/page", "--to", "/space", "--holders-of", " "}, "must not be empty")
 	clitest.ExpectAccess(t, "!anna document.read /page")
+	says(t, 0, "resource link /space/page --to /space --holders-of pass", "also inherits from it without these limits")
 }
 
 func TestUnlinkSelectsLinks(t *testing.T) {

@@ -24,6 +24,9 @@ var modelLimitCoverage = []string{
 // modelLimitRoles are edited, but never deleted.
 var modelLimitRoles = []string{"reader", "editor", "limited"}
 
+// isBypassed reports whether the child of a limited link inherits from the parent by path. A policy file cannot have such a link.
+func isBypassed(l model.Item) bool { return l.HasLimits() && model.Below(l.Path, l.What) }
+
 // withSomeLimits returns a link with a pass, a role or both.
 func (r *modelRun) withSomeLimits(l model.Item) model.Item {
 	l = l.Ends()
@@ -50,6 +53,9 @@ func (r *modelRun) someLimitedLink() (model.Item, model.Expiry) {
 	expiry := oneOf(r, modelExpiries)
 	if expiry == model.Never || r.oneIn(2) {
 		l = r.withSomeLimits(l)
+	}
+	if isBypassed(l) {
+		return r.someLimitedLink()
 	}
 	return l, expiry
 }
@@ -119,6 +125,9 @@ func (r *modelRun) changeLimits() {
 	l := r.withSomeLimits(old)
 	if old.HasLimits() && r.oneIn(4) {
 		l = old.Ends()
+	}
+	if isBypassed(l) {
+		return
 	}
 	command := fmt.Sprintf("resource link %s --to %s --from %[2]s --yes%s", l.Path, l.What, limitFlags(l))
 	if l.Pass == "" {

@@ -54,6 +54,9 @@ func (r *modelRun) moveToParent() {
 		r.cover("move from no parent")
 		return
 	}
+	if slices.ContainsFunc(moved, isBypassed) {
+		return
+	}
 	name := "resource link --from"
 	if slices.ContainsFunc(moved, model.Item.HasLimits) {
 		name = "move with limits"
