@@ -211,8 +211,8 @@ func errBypass(t *fsm.ResourceType, sent string, isChild bool) error {
 	if isChild {
 		remedy = "remove that parent from the type, list its type under links, and store the link for unrestricted resources too"
 	}
-	return fmt.Errorf("is bypassed, because the type %s sends the parent %s, through which its checks reach the same ancestors without the pass: %s",
-		t.Name, cli.Name(sent), remedy)
+	return fmt.Errorf("is bypassed, because the type %s sends the parent %s, "+
+		"through which its checks reach the same ancestors without the pass: %s", t.Name, cli.Name(sent), remedy)
 }
 
 // CheckLimitByPath fails if a link with a limit leads to a resource that its child inherits from anyway. It takes resources or templates.
@@ -221,8 +221,8 @@ func CheckLimitByPath(child, parent string) error {
 	if !strings.HasPrefix(child, parent+"/") {
 		return nil
 	}
-	return fmt.Errorf("is bypassed, because %s is below %s by path, and so inherits from it without a limit: give it a path outside of that parent",
-		cli.Name(child), cli.Name(parent))
+	return fmt.Errorf("is bypassed, because %s is below %s by path, and so inherits from it without a limit: "+
+		"give it a path outside of that parent", cli.Name(child), cli.Name(parent))
 }
 
 // bypassedLinks finds the file's links with holders_of that the types bypass, given all links that are stored with them.

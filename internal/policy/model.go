@@ -140,7 +140,8 @@ func (m *model) link(links []linked, now time.Time) {
 	for _, l := range links {
 		for _, p := range l.parents {
 			if !isOver(p.until, now) {
-				m.try(p.at, &fsm.PutLink{Scope: m.scope, URI: l.text, Parent: p.text, Pass: m.permissions[p.holdersOf.text], Role: m.roles[p.upTo.text]})
+				pass, role := m.permissions[p.holdersOf.text], m.roles[p.upTo.text]
+				m.try(p.at, &fsm.PutLink{Scope: m.scope, URI: l.text, Parent: p.text, Pass: pass, Role: role})
 			}
 		}
 	}

@@ -75,7 +75,8 @@ func (f *file) withRequired(now *project, permissions []string) []string {
 // keptPermissions returns those that --prune does not delete: the ones that the file names or a stop or link still does, the reserved ones,
 // whose grants would go with them, and all that these require.
 func (f *file) keptPermissions(now *project) planner.Set {
-	kept := slices.Concat(textsOf(f.permissions), textsOf(f.references().permissions), f.elsewhere.permissions(), sorted(now.stopped), sorted(now.passes))
+	kept := slices.Concat(textsOf(f.permissions), textsOf(f.references().permissions), f.elsewhere.permissions())
+	kept = slices.Concat(kept, sorted(now.stopped), sorted(now.passes))
 	for name, stored := range now.permissions {
 		if stored.GetReserved() {
 			kept = append(kept, name)
