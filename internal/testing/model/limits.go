@@ -30,6 +30,8 @@ func (u *Undo) limits(limit, e *edit) bool {
 	case l.Kind == Closed && limit.gives():
 		return slices.ContainsFunc(ancestors(l.Path, u.now.Items(Link), u.now.Items(Closed)), reaches) &&
 			(!Below(reach, l.Path) || i.Kind == Link && reach == l.Path || i.Kind == StopOn)
+	case l.HasLimits() && limit.gives() && limit.have == Absent && len(u.now.Between(l)) > 0: // another link has taken its place
+		return slices.ContainsFunc(ancestors(l.What, u.now.Items(Link), u.now.Items(Closed)), reaches)
 	case l.Kind == Role && limit.gives():
 		return i.uses(l)
 	case l.Kind == Role && limit.want != Absent && widens(l.What, limit.have, limit.want):

@@ -30,9 +30,6 @@ func (s State) Between(link Item) []Item {
 	return s.Where(func(i Item) bool { return i.Kind == Link && i.Ends() == link.Ends() }).Items()
 }
 
-// HasLimits reports whether any link has limits.
-func (s State) HasLimits() bool { return len(s.Where(Item.HasLimits)) > 0 }
-
 // Unlink is remit resource unlink, which takes all links to a parent.
 func (s State) Unlink(link Item) State {
 	return s.Without(func(i Item) bool { return i.Kind == Link && i.Ends() == link.Ends() })
@@ -111,4 +108,33 @@ func (u *Undo) joinLinks() {
 // regains reports whether the undo gives back a link that has the ends of one.
 func (u *Undo) regains(link Item) bool {
 	return slices.ContainsFunc(u.edits, func(e *edit) bool { return e.item.Kind == Link && e.item.Ends() == link.Ends() && e.gives() })
+}
+
+// limitedLinks returns the links with limits that exist, or that the selected commands have changed.
+func (u *Undo) limitedLinks() []Item {
+	links := u.now.Where(Item.HasLimits).Items()
+	for _, e := range u.edits {
+		if e.item.HasLimits() {
+			links = append(links, e.item)
+		}
+	}
+	return links
+}
+
+// linkPasses returns the passes of those links.
+func (u *Undo) linkPasses() (passes []string) {
+	for _, l := range u.limitedLinks() {
+		if l.Pass != "" {
+			passes = append(passes, l.Pass)
+		}
+	}
+	return passes
+}
+
+// decidesOnLinks reports whether a role limits a link, or gives a pass.
+func (u *Undo) decidesOnLinks(role string) bool {
+	given := u.permissionsOf(role, Absent)
+	return len(given) > 0 && slices.ContainsFunc(u.limitedLinks(), func(l Item) bool {
+		return l.UpTo == role || slices.Contains(given, l.Pass)
+	})
 }

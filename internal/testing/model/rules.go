@@ -79,17 +79,20 @@ func (u *Undo) hasRequirements() bool {
 }
 
 // limitsByRule is limits for a stop on a resource and for a requirement. With requirements, a closed resource and a narrower role also limit
-// what would complete the access that they let through.
+// what would complete the access that they let through. A pass counts as a requirement of every permission.
 func (u *Undo) limitsByRule(limit, e *edit) bool {
 	l, i, isTied := limit.item, e.item, u.hasRequirements()
+	passes := u.linkPasses()
 	switch {
 	case l.Kind == StopOn && limit.gives():
 		if l.Who != Everyone && i.Who != "" && i.Who != l.Who && i.Who != Everyone && !strings.HasPrefix(i.Who, "group:") {
 			return false
 		}
 	case l.Kind == Rules && lifts(limit.want, limit.have):
-	case l.Kind == Closed && limit.gives() && isTied:
+	case l.Kind == Closed && limit.gives() && (isTied || len(passes) > 0):
 	case l.Kind == Role && limit.want != Absent && widens(l.What, limit.have, limit.want) && isTied && len(u.permissionsOf(l.What, Absent)) > 0:
+	case l.Kind == Role && limit.want != Absent && widens(l.What, limit.have, limit.want) && u.decidesOnLinks(l.What):
+		isTied = true
 	default:
 		return false
 	}
@@ -99,10 +102,14 @@ func (u *Undo) limitsByRule(limit, e *edit) bool {
 	} else if i.Kind == Grant || i.Kind == StopOn && i.What != "" {
 		given = u.permissionsOf(i.What, Absent)
 	}
-	if isAll := l.Kind == StopOn && l.What == ""; !isAll && (len(given) == 0 || !isTied && !slices.Contains(given, l.What)) {
+	isAll := l.Kind == StopOn && (l.What == "" || slices.Contains(passes, l.What)) || l.Kind == Closed && len(passes) > 0
+	isLimited := func(permission string) bool {
+		return isTied || permission == l.What || slices.Contains(passes, permission)
+	}
+	if !isAll && !slices.ContainsFunc(given, isLimited) {
 		return false
 	}
-	return u.passes(e, l.Path+l.Scope(), isTied)
+	return u.passes(e, l.Path+l.Scope(), isTied || len(u.limitedLinks()) > 0)
 }
 
 // permissionsOf returns a permission, or those that a role has now, had when it was deleted, or has with another value.
