@@ -129,8 +129,14 @@ func (c *Checker) findGroups(who *Subject) {
 	c.groups = c.project.initHolders(spareHolders.Get().(*holders), *who)
 }
 
-// release returns c.groups and c.gate to their pools.
+// release returns c.groups and c.gate to their pools. It is inlined, so that a check without either pays no call.
 func (c *Checker) release() {
+	if c.groups != nil || c.gate != nil {
+		c.releaseEach()
+	}
+}
+
+func (c *Checker) releaseEach() {
 	if c.gate != nil {
 		c.gate.release()
 		c.gate = nil
