@@ -251,6 +251,40 @@ func TestGroupIsPartialOnlyNearAPass(t *testing.T) {
 	}
 }
 
+// A reviewer must not read "up to viewer" about somebody who can write.
+func TestSourcesNameTheWidestRoute(t *testing.T) {
+	m := newLimitsFixture(t)
+	narrow := ID{0x70}
+	m.must(&PutRole{m.scope, narrow, "writer", "", []ID{writeID}, nil, nil})
+	m.must(&PutRole{m.scope, ID{0x71}, "admin", "", []ID{readID, writeID, shareID}, nil, nil})
+	m.link("/middle", "/team")
+	m.must(m.limited("/a", "/team", ID{}, viewerID))
+	m.link("/a", "/middle")
+	m.must(m.limited("/b", "/team", ID{}, narrow))
+	m.must(m.limited("/b", "/team", ID{}, ID{0x71}))
+	m.must(m.limited("/c", "/team", ID{}, viewerID))
+	m.must(m.limited("/c", "/middle", shareID, ID{}))
+	p := m.project()
+	describe := func(chain []Link) string {
+		r := linkRecord(project.ViewOf(p), chain[0])
+		return r.Name + " " + r.HoldersOf + r.UpTo
+	}
+	for uri, want := range map[string][2]string{
+		"/a": {"/middle ", "/middle "}, "/b": {"/team admin", "/team admin"}, "/c": {"/team viewer", "/middle doc.share"},
+	} {
+		var got [2]string
+		for by := range p.Giving(Subject{Principal: "anna"}, uri, nil) {
+			got[0] = describe(by.Links)
+		}
+		stored := Source{Grant: p.Grant("anna", "/team")}
+		stored.Links, _ = p.ChainTo("/team", uri, nil)
+		got[1] = describe(p.WidestChain(uri, nil, &stored))
+		if got != want {
+			t.Errorf("on %s, the effective and the stored grant go through %q, want %q", uri, got, want)
+		}
+	}
+}
+
 // A report of unused grants must not name a pass that a check has relied on.
 func TestPassCountsAsUsed(t *testing.T) {
 	m := newLimitsFixture(t)

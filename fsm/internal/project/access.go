@@ -68,6 +68,9 @@ func (h *holders) giving(ancestry eval.Ancestry, wanted *Permission) iter.Seq2[r
 				}
 				if !r.isRepeated {
 					by.Groups, by.Links = h.path(i), ancestry.Chain(r.ancestor, p.links)
+					if wanted == nil {
+						by.Links = p.widestChain(&h.who, ancestry[0].URI, &by.Source)
+					}
 					by.Passes = p.passesFor(&h.who, by.Links)
 					by.Ways = p.waysOf(&h.who, by.Roles, wanted)
 					named += len(by.Permissions) + len(by.Roles) + len(by.Links)/8

@@ -17,7 +17,7 @@ func (s search) fromAny(h Holding, here, after position) bool {
 	}
 	var permissions []*Permission
 	if roots = slices.DeleteFunc(roots, s.rest.WithRestrictionsOf(Subject{Principal: h.Principal}, nil).IsBlocked); len(roots) > 0 {
-		permissions = s.permissionsIn(h.By)
+		permissions = s.first.permissionsIn(&s.factors[0].who, h.By)
 	}
 	for _, root := range roots {
 		for _, wanted := range permissions {
@@ -47,16 +47,15 @@ func (s search) searchFor(wanted *Permission, root, pattern string, path, after 
 	}}.through(0, Holding{URI: guard}, path, after)
 }
 
-// permissionsIn returns the permissions that some sources give, sorted by name.
-func (s search) permissionsIn(sources []Source) []*Permission {
-	p := s.first
+// permissionsIn returns the permissions that some sources give a subject, sorted by name.
+func (p *Project) permissionsIn(who *Subject, sources []Source) []*Permission {
 	var all []number
 	for _, by := range sources {
 		for _, permission := range by.Permissions {
 			all = append(all, permission.number)
 		}
 		for _, role := range by.Roles {
-			p.evaluator(&s.factors[0].who).AnyRole(role.rule(), func(r eval.Role) bool {
+			p.evaluator(who).AnyRole(role.rule(), func(r eval.Role) bool {
 				all = append(all, r.Permissions...)
 				return !p.budget.Spend(ResolveSteps * len(r.Permissions))
 			})

@@ -47,5 +47,6 @@ func Locate(p *fsm.Project, below string, g fsm.Grantee, by *fsm.Source) (uri st
 		return p.Narrow(by.URI, below)
 	}
 	by.Links, applies = p.ChainTo(by.URI, g.InheritedOn, nil)
+	by.Links = p.WidestChain(g.InheritedOn, nil, by)
 	return g.InheritedOn, applies
 }

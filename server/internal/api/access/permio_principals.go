@@ -162,7 +162,8 @@ func (q *principalQuery) grantsOf(e entry) []*permiov1.AccessGrant {
 		return grants
 	}
 	var sources []fsm.Source
-	for source, err := range q.Project.WithoutRequirements().Giving(fsm.Subject{Principal: e.principal, WithoutGroups: e.group == ""}, q.uri, q.wanted) {
+	who := fsm.Subject{Principal: e.principal, WithoutGroups: e.group == ""}
+	for source, err := range q.Project.WithoutRequirements().Giving(who, q.uri, q.wanted) {
 		if err != nil {
 			q.err = err
 			return nil

@@ -48,6 +48,7 @@ func (s storedHolders) source() rpc.Source[*row] {
 				there = index.Narrow(by.URI, s.uri)
 			} else {
 				by.Links, _ = s.Project.ChainTo(by.URI, there, s.parents)
+				by.Links = s.Project.WidestChain(there, s.parents, &by)
 			}
 			r.message = &accessv1.Holder{
 				ResourceUri: there,
