@@ -6,6 +6,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/project"
+	"github.com/remit-io/remit/index"
 )
 
 // PutLink is LinkResource for a link that can have limits and expire. A zero ID stands for no such limit.
@@ -47,7 +48,7 @@ func (c *PutLink) apply(b *batch) Result {
 	if err := b.mayLink(o, p, link); err != nil {
 		return failed(err)
 	}
-	if link.Limits, err = b.newLimits(o, p, link.Child, c.Pass, c.Role); err != nil {
+	if link.Limits, err = b.newLimits(o, p, link, c.Pass, c.Role); err != nil {
 		return failed(err)
 	}
 	if err := b.mayEdit(p, linkRecord(p.View, link), writing); err != nil {
@@ -142,11 +143,14 @@ func limitsByID(p *project.Draft, passID, roleID ID) (LinkLimits, *Error) {
 	return LimitsWith(pass, role), nil
 }
 
-// newLimits is limitsByID for a new link of a resource, and validates them.
-func (b *batch) newLimits(o *project.OrganisationDraft, p *project.Draft, child string, passID, roleID ID) (LinkLimits, *Error) {
+// newLimits is limitsByID for a new link, and validates them.
+func (b *batch) newLimits(o *project.OrganisationDraft, p *project.Draft, link Link, passID, roleID ID) (LinkLimits, *Error) {
 	limits, err := limitsByID(p, passID, roleID)
 	if err != nil {
 		return limits, err
+	}
+	if !limits.IsZero() && link.Child != link.Parent && index.Covers(link.Parent, link.Child) {
+		return limits, base.LimitBypassed.With(base.Excerpt(link.Child), base.Excerpt(link.Parent))
 	}
 	pass, role := p.LimitsOf(Link{Limits: limits})
 	if pass != nil && len(p.Requirements(pass)) > 0 {
@@ -156,7 +160,7 @@ func (b *batch) newLimits(o *project.OrganisationDraft, p *project.Draft, child 
 		return limits, nil
 	}
 	numbers := []number{project.NumberOf(role)}
-	return limits, base.FirstOf(b.mayName(o, p, numbers), p.RequireGrantInScope("", child, numbers))
+	return limits, base.FirstOf(b.mayName(o, p, numbers), p.RequireGrantInScope("", link.Child, numbers))
 }
 
 // requirePlainLinks fails if a link between two resources has limits or expires. A command that knows neither would drop them.

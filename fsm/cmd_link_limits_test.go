@@ -60,6 +60,7 @@ func TestLimitedLinksThatAreRejected(t *testing.T) {
 		{m.limited("/a", "/b", ID{}, readID), because(base.RoleNotFound)},
 		{&DeleteLink{Scope: m.scope, URI: "/page", Parent: "/space", Role: ID{0x71}}, because(base.RoleNotFound)},
 		{m.limited("/space", "/page", ID{}, viewerID), because(base.LinkCycle)},
+		{m.limited("/space/page", "/space", shareID, ID{}), because(base.LimitBypassed)},
 		{m.limited("/full", "/space", shareID, ID{}), because(base.TooManyLinksBetween)},
 		{&LinkResource{m.scope, "/page", "/other", new("/space")}, because(base.LinkLimited, "/page", "/space")},
 		{&LinkResource{m.scope, "/brief", "/other", new("/space")}, because(base.LinkLimited, "/brief", "/space")},

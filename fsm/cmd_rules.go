@@ -100,7 +100,7 @@ func (b *batch) requireUnused(o *project.OrganisationDraft, p *project.Draft, pe
 		return b.hidePermissions(o, base.PermissionRequired.With(permission.Name, by.Name), permission.Name)
 	}
 	if p.IsPass(permission) {
-		return base.PermissionIsPass.With(permission.Name)
+		return base.PermissionIsPass.With(permission.Name, "pass")
 	}
 	if p.StopsNaming(permission) > 0 && !dropsStops {
 		return base.PermissionStopped.With(permission.Name)

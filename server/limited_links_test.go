@@ -61,7 +61,9 @@ func TestPutAndDeleteLinks(t *testing.T) {
 			{"PutLink", forHolders, `"changed":true`, "anna:read anna:write"},
 			{"PutLink", forHolders, `"changed":false`, "anna:read anna:write"},
 			{"PutLink", upToViewer, `"changed":true`, "anna:read anna:write ben:read"},
-			{"LinkResource", pageInSpace, `"changed":true`, everybody},
+			{"LinkResource", pageInSpace, "LINK_LIMITED", "anna:read anna:write ben:read"},
+			{"LinkResource", pageInSpace + `, "override_limits": true`, `"changed":true`, everybody},
+			{"LinkResource", pageInSpace, `"changed":false`, everybody},
 			{"LinkResource", `"resource_uri": "/page", "parent_uri": "/other", "previous_parent_uri": "/space"`, "LINK_LIMITED", everybody},
 			{"UnlinkResource", pageInSpace + `, "keep_limited": true`, `"changed":true`, "anna:read anna:write ben:read"},
 			{"DeleteLink", forHolders + `, "up_to": "viewer"`, `"changed":false`, "anna:read anna:write ben:read"},
@@ -352,4 +354,19 @@ func TestLimitsOfOtherTenantsAreRedacted(t *testing.T) {
 	w.shows(w.key, "ChangesService/PutLink", `"resourceUri": "/ws/1/a", "parentUri": "/ws/1/docs", "upTo": "reviewer@/ws/1"`, `"changed":true`)
 	w.shows(w.key, "ChangesService/Undo", fmt.Sprintf(`"revisions": [%d]`, w.store.State().Revision), `"undone"`, "!conflicts")
 	w.shows(w.key, "ChangesService/UnlinkResource", `"resourceUri": "/ws/10/inbox", "parentUri": "/ws/1/docs"`, `"changed":true`)
+}
+
+// An older client copies the stored grants when it closes a resource, and would not see the limit.
+func TestStoredGrantsBehindLimitsNeedAClientThatAcceptsThem(t *testing.T) {
+	t.Parallel()
+	w := newLimitedWiki(newNode(t).ready().client("local"))
+	w.applyJSON(`{"put_link": {` + upToViewer + `}}`)
+	for accepts, want := range map[bool]int{false: 0, true: 1} {
+		holders := do(w.apiClient, accessv1.NewAccessServiceClient(w.conn).ListResources, &accessv1.ListResourcesRequest{
+			ProjectName: project, PrincipalId: "ben", Below: "/page", Stored: true, AcceptLimitedLinks: &accepts,
+		}).Holders
+		if len(holders) != 1 || len(holders[0].Sources) != want {
+			t.Errorf("with accept_limited_links %t: got %v, want one holder with %d sources", accepts, holders, want)
+		}
+	}
 }

@@ -77,6 +77,9 @@ func (h *linkHistory) drawLimits(rules *filterRules) {
 	rules.limits = map[modelLink][]modelLimits{}
 	for _, link := range h.m.links {
 		count := h.r.IntN(3)
+		if isWithin(link[0], link[1]) { // its path would bypass a limit
+			count = 0
+		}
 		if count > 0 {
 			changes = append(changes, changeWith(&changesv1.UnlinkResourceRequest{ResourceUri: link[0], ParentUri: link[1]}))
 		}

@@ -31,7 +31,7 @@ func (w *tenantWorld) storedLinks() string {
 func TestUndoLimitedLinks(t *testing.T) {
 	t.Parallel()
 	const (
-		link         = `{"link_resource": {` + pageInSpace + `}}`
+		link         = `{"link_resource": {` + pageInSpace + `, "override_limits": true}}`
 		unlink       = `{"unlink_resource": {` + pageInSpace + `}}`
 		restrict     = `{"put_link": {` + forHolders + `}}`
 		lift         = `{"put_link": {` + pageInSpace + `, "previous": {"parent_uri": "/space", "holders_of": "pass"}}}`

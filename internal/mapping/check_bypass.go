@@ -95,8 +95,8 @@ func (r *rule) checkPass(requiring map[string]string) error {
 func (r *rule) checkBypass(types *fsm.Schema, hierarchy *policy.Hierarchy) error {
 	for from, to := range r.linkEnds {
 		err := policy.CheckLimitByPath(from.text, to.text)
-		if link, isKnown := r.linkPattern(from, to); err == nil && isKnown && link.HoldersOf != "" {
-			err = hierarchy.CheckRestriction(link.Resource, link.Name)
+		if err == nil && r.has(permissionSlot) {
+			err = r.checkRestriction(hierarchy, from, to)
 		}
 		if err == nil {
 			err = checkUnsent(types, from, to)
@@ -106,6 +106,21 @@ func (r *rule) checkBypass(types *fsm.Schema, hierarchy *policy.Hierarchy) error
 		}
 	}
 	return nil
+}
+
+func (r *rule) checkRestriction(hierarchy *policy.Hierarchy, from, to *template) error {
+	link, isKnown := r.linkPattern(from, to)
+	if isKnown {
+		return hierarchy.CheckRestriction(link.Resource, link.Name)
+	}
+	isPath := func(p part) bool { return p.isPath }
+	if slices.ContainsFunc(from.parts, isPath) {
+		link.Resource = ""
+	}
+	if slices.ContainsFunc(to.parts, isPath) {
+		link.Name = ""
+	}
+	return hierarchy.CheckRestrictionsAmong(link.Resource, link.Name)
 }
 
 // checkUnsent fails if the child's type sends the very parent of a limited link. Another one of the same type is fine: a space can belong

@@ -37,6 +37,7 @@ tables:
 	sends := func(links, parent string) []string {
 		return []string{links, `parents: ["/ws/{workspace_id}/` + parent + `"]`}
 	}
+	fromColumn := []string{`{first: ["./page/{parent_id}", "./space/{space_id}"]}`, `"./{parent:path}"`}
 	for name, test := range map[string]struct {
 		replacements []string
 		want         string
@@ -47,6 +48,10 @@ tables:
 		"or a team":              {sends("links: [page, space]", "team/{team_id:int}"), "the type page sends the parent /ws/{workspace_id}/team/"},
 		"a comment sends both": {
 			[]string{`{page_id:int}"]`, `{page_id:int}", "/ws/{workspace_id}/space/{space_id:int}"]`}, "the type comment sends the parent",
+		},
+		"a parent from a column": {fromColumn, ""},
+		"with a page that sends its space": {
+			append(sends("links: [page, space]", "space/{space_id:int}"), fromColumn...), "the type page sends the parent",
 		},
 		"a space sends its own team": {sends("links: [team, public]", "team/{team_id:int}"), ""},
 		"and is shared with that": {

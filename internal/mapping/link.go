@@ -60,14 +60,17 @@ func checkLimits(link planner.Record) error {
 	return nil
 }
 
-// bypassedPass describes how other rules give everything that a link with holders_of is to keep from some, or returns "".
+// bypassedPass describes how other rules give everything that a link with limits is to keep from some, or returns "".
 func (c ruleCheck) bypassedPass() string {
-	if c.rule.kind != planner.Link || !c.rule.has(permissionSlot) {
+	if c.rule.kind != planner.Link || !c.rule.hasLimits() {
 		return ""
 	}
 	if slices.ContainsFunc(c.source.rules, c.rule.isCoveredBy) {
 		return "restricts nothing, because another rule links the same rows to the same parent without a limit: " +
 			"give that rule an if that excludes the restricted rows, as in if: not restricted"
+	}
+	if !c.rule.has(permissionSlot) {
+		return ""
 	}
 	return c.grantsAboveLink()
 }

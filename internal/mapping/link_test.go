@@ -122,6 +122,7 @@ func TestCheckLimits(t *testing.T) {
 		link + `, holders_of: "pass.{a}"}`:                   "warning: no rule or policy defines a permission",
 		link + `, if: id <= 9}, ` + restricted:               "",
 		link + `, up_to: viewer}, ` + restricted:             "",
+		link + `}, ` + link + `, up_to: viewer}`:             "unsafe: restricts nothing",
 		link + `}, ` + restricted:                            "unsafe: restricts nothing",
 		link + `, if: id > 9}, ` + restricted:                "unsafe: restricts nothing",
 		`grant: {to: a, role: viewer, on: .}, ` + restricted: "unsafe: hides nothing",

@@ -47,7 +47,9 @@ func (d *Difference) linkChange() *changesv1.Change {
 			ResourceUri: d.Resource, ParentUri: d.Name, KeepLimited: new(true),
 		}}
 	case isPlain:
-		c.Change = &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{ResourceUri: d.Resource, ParentUri: d.Name}}
+		c.Change = &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{
+			ResourceUri: d.Resource, ParentUri: d.Name, OverrideLimits: new(true), // a plan knows the other links
+		}}
 	case d.Restricts():
 		c.Change = &changesv1.Change_DeleteLink{DeleteLink: &changesv1.DeleteLinkRequest{
 			ResourceUri: d.Resource, ParentUri: d.Name, HoldersOf: optionalLimit(d.HoldersOf), UpTo: optionalLimit(d.UpTo),

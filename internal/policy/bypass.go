@@ -159,6 +159,34 @@ func (h *Hierarchy) CheckRestriction(child, parent string) error {
 	return nil
 }
 
+// CheckRestrictionsAmong is CheckRestriction for a link of which one end, or each, is empty because it can be any resource. It tests the
+// links between types that fit the other end, or links to all types if there are none.
+func (h *Hierarchy) CheckRestrictionsAmong(child, parent string) error {
+	var all []string
+	for _, t := range h.types.Types() {
+		all = append(all, shapeOf(t.Resource))
+	}
+	children := all
+	if child != "" {
+		children = h.shapesOf(child)
+	}
+	for _, from := range children {
+		parents := []string(h.linked[from])
+		switch {
+		case parent != "":
+			parents = []string{parent}
+		case child != "" && len(parents) == 0:
+			parents = all
+		}
+		for _, to := range parents {
+			if err := h.CheckRestriction(from, to); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (h *Hierarchy) findBypass(child, parent string) error {
 	for _, t := range h.types.Types() {
 		if len(t.Edges) == 0 {
@@ -169,6 +197,12 @@ func (h *Hierarchy) findBypass(child, parent string) error {
 			continue
 		}
 		guarded := h.guardedBy(child, parent, sent)
+		byPath := h.above([]string{path.Dir(shapeOf(t.Resource))}, nil, child)
+		isAncestor := guarded.Has(shapeOf(t.Resource)) // whose own path is no way around the link
+		if !isAncestor && slices.ContainsFunc(byPath, func(shape string) bool { return shape != child && guarded.Has(shape) }) {
+			return fmt.Errorf("is bypassed, because the type %s inherits from the restricted resource, but its own path reaches the same "+
+				"ancestors without the pass: give it a path outside of those, or below the restricted resource", t.Name)
+		}
 		for i, e := range t.Edges {
 			barrier := child // what the type reaches through such a resource is subject to that resource's links
 			if leaves(e, child) {

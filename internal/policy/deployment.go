@@ -88,6 +88,9 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := d.requireEffectiveLimits(stored, desired, isRemoved); err != nil {
+		return nil, err
+	}
 	types, err := d.planTypes()
 	if err != nil {
 		return nil, err

@@ -81,7 +81,7 @@ func (h *RulesHistory) newLink() (link ModelLink) {
 		if len(h.Model.Links) > 0 && h.Rand.IntN(2) == 0 {
 			link.Parent = Pick(h.Rand, keys(h.Model.Links)).Child
 		}
-		if !h.leadsTo(link.Parent, link.Child) {
+		if !h.leadsTo(link.Parent, link.Child) && !Matches(link.Parent, link.Child) {
 			break
 		}
 	}
@@ -108,7 +108,8 @@ func (h *RulesHistory) putLink(link ModelLink, previous *ModelLink) (_ fsm.Body,
 		c.Previous = &fsm.PreviousLink{Parent: previous.Parent, Pass: h.ids[previous.Pass], Role: h.ids[previous.Role]}
 	}
 	hasRequirements := slices.ContainsFunc(keys(m.Requires), func(r ModelRequirement) bool { return r.Permission == link.Pass })
-	if hasRequirements || m.DeletedRoles[link.Role] || h.leadsTo(link.Parent, link.Child) {
+	isBypassed := link.Pass+link.Role != "" && Matches(link.Parent, link.Child)
+	if hasRequirements || isBypassed || m.DeletedRoles[link.Role] || h.leadsTo(link.Parent, link.Child) {
 		return c, true
 	}
 	if previous != nil {

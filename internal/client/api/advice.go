@@ -50,6 +50,8 @@ func (c *Connection) adviseInCommands(explained *cli.Failure, request any) {
 	case "PERMISSION_IN_USE":
 		if by := about["required_by"]; by != "" {
 			explained.Hint = c.Command("permission get", []string{by}) + " shows its requirements; remit permission update --remove-requirement removes one"
+		} else if about["used_as"] == "pass" {
+			explained.Hint = c.Command("export", nil, "--links") + " lists them, with their holders_of; remit resource unlink removes one"
 		} else {
 			explained.Hint = c.Command("stop", nil, "--list", "--on", "/", "--permission", about["permission_name"]) + " lists them; remit start lifts one"
 		}

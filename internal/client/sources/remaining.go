@@ -103,6 +103,7 @@ func (r *accessNotes) holdings(who cli.Holder, below string) []*accessv1.Holder 
 	answer, err := r.c.Access().ListResources(r.ctx, request)
 	if answer.GetDependsOnParents() || api.IsStale(err) {
 		request.Stored = true
+		request.AcceptLimitedLinks = new(true)
 		answer, err = r.c.Access().ListResources(r.ctx, request)
 		r.partial = r.partial || err != nil
 	}

@@ -235,7 +235,7 @@ func (cl *closing) keepOne(name string) (found bool, err error) {
 	}
 	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		answer, err := cl.c.Access().ListResources(cl.cmd.Context(), &accessv1.ListResourcesRequest{
-			ProjectName: cl.c.Project, PrincipalId: name, Below: cl.uri, Stored: true, Pagination: page,
+			ProjectName: cl.c.Project, PrincipalId: name, Below: cl.uri, Stored: true, AcceptLimitedLinks: new(true), Pagination: page,
 			AcceptClosedResources: true, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 		})
 		if err == nil && !answer.GetStored() { // effective access omits grants, which closing would then block

@@ -76,10 +76,7 @@ func (l *linking) run(cmd *cobra.Command, client changesv1.ChangesServiceClient,
 	if err := l.prepare(cmd); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(l.steps, func(s linkStep) bool { return api.HasLimits(s.link) }) {
-		warnOfPathBypass(cmd, l.child, string(l.to))
-	}
-	changes := l.changes(l.c.Project, l.steps)
+	changes := l.changes(l.c.Project, l.steps, l.keepOther || len(linksTo(l.stored, string(l.to))) > 0)
 	namecheck.WarnOfMisfits(l.c, cmd, changes[0])
 	if done, err := l.flags.review(l.c, cmd, changes, l.from != ""); done || err != nil {
 		if err == nil && peekAt(l.c, cmd, l.child).GetClosed() { // the response to a dry run does not say

@@ -96,7 +96,7 @@ func TestLimitMistakes(t *testing.T) {
 	}
 	clitest.Says(t, cli.ExitError, []string{"resource", "link", "/page", "--to", "/space", "--holders-of", " "}, "must not be empty")
 	clitest.ExpectAccess(t, "!anna document.read /page")
-	says(t, 0, "resource link /space/page --to /space --holders-of pass", "also inherits from it without these limits")
+	says(t, cli.ExitError, "resource link /space/page --to /space --holders-of pass", "whatever the limits of a link are")
 }
 
 func TestUnlinkSelectsLinks(t *testing.T) {

@@ -113,8 +113,9 @@ func (r *linkRequest) rejectOthers(c *api.Connection, others []*permissionsv1.Li
 	return failure
 }
 
-// changes returns one for each step. A permanent link without limits uses the call that every feature level accepts.
-func (r *linkRequest) changes(project string, steps []linkStep) []*changesv1.Change {
+// changes returns one for each step. A permanent link without limits uses the call that every feature level accepts. Unless
+// the command knows the other links to the parent, the node rejects it if it would lift their limits.
+func (r *linkRequest) changes(project string, steps []linkStep, knowsOthers bool) []*changesv1.Change {
 	hasLimits := api.HasLimits(steps[0].link) || api.HasLimits(steps[0].previous)
 	expires := !r.until.IsZero() || steps[0].previous.GetUntil() != nil
 	if len(steps) > 1 || hasLimits || expires {
@@ -122,6 +123,7 @@ func (r *linkRequest) changes(project string, steps []linkStep) []*changesv1.Cha
 	}
 	return []*changesv1.Change{{Change: &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{
 		ProjectName: project, ResourceUri: r.child, ParentUri: string(r.to), PreviousParentUri: api.Given(string(r.from)),
+		OverrideLimits: &knowsOthers,
 	}}}}
 }
 

@@ -14,14 +14,6 @@ func warnOfClosedLink(cmd *cobra.Command, uri string) {
 	cmd.PrintErrf("warning: %s is closed, so its links have no effect until you open it with remit resource open\n", cli.Name(uri))
 }
 
-// warnOfPathBypass is for a link with limits. They matter only if a closed resource between the two blocks the path.
-func warnOfPathBypass(cmd *cobra.Command, child, parent string) {
-	if child != parent && api.IsBelow(child, parent) {
-		cmd.PrintErrf("warning: %s is below the path %s, so it also inherits from it without these limits, "+
-			"unless a resource between them is closed\n", cli.Name(child), cli.Name(parent))
-	}
-}
-
 // warnOfPublicParent gives the warning of remit grant --everyone for a link that has the same effect.
 func warnOfPublicParent(c *api.Connection, cmd *cobra.Command, child, parent string) {
 	ctx, cancel := api.Aside(cmd.Context())

@@ -109,7 +109,7 @@ func warnOfMet(ctx context.Context, c *api.Connection, cmd *cobra.Command, rules
 	below, _, _ := strings.Cut(uri+"/", "/"+index.Wildcard+"/") // a list takes no wildcards
 	below = cmp.Or(strings.TrimSuffix(below, "/"), "/")
 	held, err := c.Access().ListResources(ctx, &accessv1.ListResourcesRequest{
-		ProjectName: c.Project, Everyone: true, Below: below, Stored: true, Pagination: api.Page(api.MaxPage),
+		ProjectName: c.Project, Everyone: true, Below: below, Stored: true, AcceptLimitedLinks: new(true), Pagination: api.Page(api.MaxPage),
 	})
 	_, onSame := requiredWithin(rules, below)
 	parentCanMeet := slices.ContainsFunc(given, func(name string) bool { return onSame[name] })

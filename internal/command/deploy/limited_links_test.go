@@ -45,6 +45,15 @@ func TestHandMadeLimitedLinks(t *testing.T) {
 	deploys(t, base, "", cli.ExitOK, "- permission pass")
 }
 
+func TestHandMadePlainLinkVoidsALimit(t *testing.T) {
+	start(t)
+	clitest.Stage(t, "resource link /b --to /a")
+	deploys(t, limited, "--yes", cli.ExitError, "the link /b to /a for holders of pass would limit nothing", "--without-limits")
+	clitest.Stage(t, "resource unlink /b --from /a --without-limits --yes")
+	deploys(t, limited, "--yes", cli.ExitOK)
+	says(t, "check anna read --on /b", cli.ExitDenied)
+}
+
 func TestDroppedLinkGoesAfterARename(t *testing.T) {
 	start(t)
 	deploys(t, limited, "", cli.ExitOK)

@@ -180,7 +180,7 @@ func isStoppedInProject(c *api.Connection, cmd *cobra.Command, s *accessv1.Resou
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	stored, _ := api.Collect(ctx, api.First(1), c.Access().ListResources, &accessv1.ListResourcesRequest{
-		ProjectName: c.Project, PrincipalId: s.PrincipalId, Below: s.ResourceUri, Stored: true,
+		ProjectName: c.Project, PrincipalId: s.PrincipalId, Below: s.ResourceUri, Stored: true, AcceptLimitedLinks: new(true),
 	})
 	if holders := stored.GetHolders(); len(holders) > 0 {
 		return holders[0].GetStopped()

@@ -62,6 +62,7 @@ func TestLimitsAreNeverDropped(t *testing.T) {
 		limitsHeader + "/a,,,/b,pass,NULL,\n":                                    "role NULL does not exist",
 		limitsHeader + "/a,,,/b,pas,,\n":                                         "permission pas does not exist",
 		limitsHeader + "/a,,,/b,pass,,soon\n":                                    "the expiry soon",
+		"resource,parent,max_role\n/a,/b,viewer\n":                               "the unknown column max_role",
 		"resource,limited_parent,up_to,holder\n/a,/b,viewer,pass\n":              "the unknown column holder",
 		`{"resource":"/a","limited_parent":"/b","up_to":["viewer","editor"]}`:    "contains a list",
 		`{"resource":"/a","limited_parent":"/b","holders_of":"pass","up_to":""}`: `no value for the key "up_to"`,

@@ -3,6 +3,7 @@ package transfer
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,9 @@ func (c *columns) isLimitKey(key string) bool {
 	})
 }
 
+// limitName matches the names that people give to the column of a limit, in their plain form.
+var limitName = regexp.MustCompile(`^(holders?o?f?|upto+|(max|maximum)?role|limits?|pass)$`)
+
 // checkLimitColumns rejects a table of links in which a limit could go unnoticed.
 func (l *layout) checkLimitColumns() error {
 	for _, f := range []field{holdersOf, upTo, until} {
@@ -32,11 +36,13 @@ func (l *layout) checkLimitColumns() error {
 			}
 		}
 	}
-	if l.has(limitedParent) && len(l.others) > 0 {
-		name := l.header[l.others[0]]
-		return &cli.Failure{
-			Message: fmt.Sprintf("the table has limited links, and the unknown column %s could be one of their limits", quoted(name)),
-			Hint:    "rename it to holders_of, up_to or until, map it with --column, or ignore it: " + ignoring(name),
+	for _, place := range l.others {
+		name := l.header[place]
+		if l.has(limitedParent) || l.has(parent) && limitName.MatchString(plain(name)) {
+			return &cli.Failure{
+				Message: fmt.Sprintf("the unknown column %s could be a limit of the links", quoted(name)),
+				Hint:    "rename it to holders_of, up_to or until, map it with --column, or ignore it: " + ignoring(name),
+			}
 		}
 	}
 	return nil

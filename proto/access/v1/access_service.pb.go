@@ -2685,9 +2685,12 @@ type ListResourcesRequest struct {
 	MaxClosedResources int32 `protobuf:"varint,17,opt,name=max_closed_resources,json=maxClosedResources,proto3" json:"max_closed_resources,omitempty"`
 	// Links that apply to this request only, in addition to the stored ones. Each needs a
 	// resource_uri.
-	Parents       []*v1.Link `protobuf:"bytes,18,rep,name=parents,proto3" json:"parents,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Parents []*v1.Link `protobuf:"bytes,18,rep,name=parents,proto3" json:"parents,omitempty"`
+	// With stored: the client heeds the limits in the links of a source. Otherwise a holder whose grant
+	// comes through a link that has limits or expires has no source, so that it cannot be copied without them.
+	AcceptLimitedLinks *bool `protobuf:"varint,19,opt,name=accept_limited_links,json=acceptLimitedLinks,proto3,oneof" json:"accept_limited_links,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ListResourcesRequest) Reset() {
@@ -2844,6 +2847,13 @@ func (x *ListResourcesRequest) GetParents() []*v1.Link {
 		return x.Parents
 	}
 	return nil
+}
+
+func (x *ListResourcesRequest) GetAcceptLimitedLinks() bool {
+	if x != nil && x.AcceptLimitedLinks != nil {
+		return *x.AcceptLimitedLinks
+	}
+	return false
 }
 
 // ListResourcesResponse is a page of resources.
@@ -10683,7 +10693,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"exceptions\x18\a \x03(\v2\x1a.access.v1.HolderExceptionR\n" +
 	"exceptions\x12,\n" +
 	"\x0fmore_exceptions\x18\b \x01(\bH\x00R\x0emoreExceptions\x88\x01\x01B\x12\n" +
-	"\x10_more_exceptions\"\x80\a\n" +
+	"\x10_more_exceptions\"\xd0\a\n" +
 	"\x14ListResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -10707,12 +10717,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06stored\x18\x0f \x01(\bR\x06stored\x12A\n" +
 	"\x1daccept_paged_closed_resources\x18\x10 \x01(\bR\x1aacceptPagedClosedResources\x120\n" +
 	"\x14max_closed_resources\x18\x11 \x01(\x05R\x12maxClosedResources\x12.\n" +
-	"\aparents\x18\x12 \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
+	"\aparents\x18\x12 \x03(\v2\x14.permissions.v1.LinkR\aparents\x125\n" +
+	"\x14accept_limited_links\x18\x13 \x01(\bH\x02R\x12acceptLimitedLinks\x88\x01\x01\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_acting\"\xf4\x03\n" +
+	"\a_actingB\x17\n" +
+	"\x15_accept_limited_links\"\xf4\x03\n" +
 	"\x15ListResourcesResponse\x12#\n" +
 	"\rresource_uris\x18\x01 \x03(\tR\fresourceUris\x12F\n" +
 	"\n" +

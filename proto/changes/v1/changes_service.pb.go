@@ -5644,9 +5644,13 @@ type LinkResourceRequest struct {
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
-	OnBehalfOf    string `protobuf:"bytes,6,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OnBehalfOf string `protobuf:"bytes,6,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// Add the link even if the resource has only links with limits or an expiry to that parent, which
+	// this one makes ineffective. Otherwise the call fails with LINK_LIMITED, so that a client that does
+	// not see those links cannot lift their limits.
+	OverrideLimits *bool `protobuf:"varint,7,opt,name=override_limits,json=overrideLimits,proto3,oneof" json:"override_limits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LinkResourceRequest) Reset() {
@@ -5719,6 +5723,13 @@ func (x *LinkResourceRequest) GetOnBehalfOf() string {
 		return x.OnBehalfOf
 	}
 	return ""
+}
+
+func (x *LinkResourceRequest) GetOverrideLimits() bool {
+	if x != nil && x.OverrideLimits != nil {
+		return *x.OverrideLimits
+	}
+	return false
 }
 
 // LinkResourceResponse reports what changed.
@@ -8302,7 +8313,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\v_stopped_onB\x15\n" +
 	"\x13_limited_parent_uriB\r\n" +
 	"\v_holders_ofB\b\n" +
-	"\x06_up_to\"\x81\x02\n" +
+	"\x06_up_to\"\xc3\x02\n" +
 	"\x13LinkResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
@@ -8311,8 +8322,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x13previous_parent_uri\x18\x04 \x01(\tH\x00R\x11previousParentUri\x88\x01\x01\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x06 \x01(\tR\n" +
-	"onBehalfOfB\x16\n" +
-	"\x14_previous_parent_uri\"\xb2\x01\n" +
+	"onBehalfOf\x12,\n" +
+	"\x0foverride_limits\x18\a \x01(\bH\x01R\x0eoverrideLimits\x88\x01\x01B\x16\n" +
+	"\x14_previous_parent_uriB\x12\n" +
+	"\x10_override_limits\"\xb2\x01\n" +
 	"\x14LinkResourceResponse\x12\x1d\n" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x16\n" +

@@ -215,8 +215,8 @@ INVALID_KEY_FORMAT: >-
 INVALID_LIMIT: >-
   The request's `limit` is out of range. Use a number between 1 and `highest`.
 INVALID_LINK: >-
-  A link lacks its resource or parent, has `/` as either, or has a [limit](../concepts/links.md#limits) that is empty, null or a pass with
-  requirements. Or the request has too many parents, or one with a limit or expiry. Correct the link as the message says.
+  A link lacks its resource or parent, has `/` as either, or has a [limit](../concepts/links.md#limits) that is empty, null, a pass with
+  requirements or bypassed by its path. Or the request has too many parents, or one with a limit or expiry. Correct it as the message says.
 INVALID_MAPPING: >-
   The mapping cannot be registered, for example because its name or its list of patterns under `owns` is too long. Correct it as `problem`
   says.
@@ -308,8 +308,8 @@ LINE_TOO_LONG: >-
 LINK_CYCLE: >-
   The link would make a resource inherit from itself. Choose a parent that does not inherit from the resource.
 LINK_LIMITED: >-
-  A link to the previous parent has [limits](../concepts/links.md#limits) or expires, and moving the resource with `LinkResource` would
-  drop that. Replace the link with `PutLink` and `previous`.
+  A link to the parent, or to the previous parent of a move, has [limits](../concepts/links.md#limits) or expires, and `LinkResource` would
+  lift that. Replace the link with `PutLink` and `previous`.
 LINK_NOT_FOUND: >-
   The resource does not have the link that you are replacing, with exactly those limits, so nothing was changed. Look up its current links.
 LIST_EXPIRED: >-

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -34,7 +35,10 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 				if !ok {
 					return false
 				}
-				if r.message = (&accessv1.Holder{ResourceUri: uri}); !redaction.Hides(*r.stored) {
+				r.message = &accessv1.Holder{ResourceUri: uri}
+				isLimited := func(link fsm.Link) bool { return !link.Limits.IsZero() || v.Project.LinkEnd(link) != 0 }
+				isUnderstood := req.GetAcceptLimitedLinks() || !slices.ContainsFunc(r.stored.Links, isLimited)
+				if !redaction.Hides(*r.stored) && isUnderstood {
 					r.message.Sources = []*accessv1.Source{v.SourceMessage(principal, *r.stored, nil)}
 				}
 				r.message.Stopped = v.Project.IsStopped(principal)

@@ -65,17 +65,18 @@ export function changesToPut(
   const identity = identityOf(link);
   const until = link.until || undefined;
   const put = { put_link: identity, until };
-  if (!previous) return [isPlain(link) ? { link_resource: identity } : put];
+  const toParent = existing.filter((one) => one.parent_uri === link.parent_uri);
+  if (!previous) return [[link, ...toParent].every(isPlain) ? { link_resource: identity } : put];
 
   if (isSameLink(link, previous)) {
     // In a put, the later expiry wins.
     if (expiryOf(link) < expiryOf(previous)) return [{ delete_link: identity, until }];
-    return [isPlain(link) ? { link_resource: identity } : put];
+    return [[link, previous].every(isPlain) ? { link_resource: identity } : put];
   }
 
   const { resource_uri: _, ...replaced } = identityOf(previous);
   const siblings = existing.filter((one) => one.parent_uri === previous.parent_uri);
-  if ([link, previous, ...siblings].every(isPlain))
+  if ([link, previous, ...siblings, ...toParent].every(isPlain))
     return [{ link_resource: { ...identity, previous_parent_uri: previous.parent_uri } }];
 
   const replace = { put_link: { ...identity, previous: replaced } };

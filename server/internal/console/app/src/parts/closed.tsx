@@ -59,7 +59,8 @@ export async function readStored(
   signal?: AbortSignal,
   parents: Sent['parents'] = [],
 ) {
-  const page = await readPage(api, path, { ...values, stored: true }, signal, { parents, values: {} });
+  const asked = { ...values, stored: true, accept_limited_links: path === 'resources' || undefined };
+  const page = await readPage(api, path, asked, signal, { parents, values: {} });
   // A node that ignores the option returns effective access.
   if (!page.stored) throw olderNode();
   return page;

@@ -20,6 +20,7 @@ export function EveryoneView() {
     below: tenants[0],
     include_sources: true,
     stored: true,
+    accept_limited_links: true,
   };
   const list = useHolders('access of everyone', 'resources', asked);
   return (

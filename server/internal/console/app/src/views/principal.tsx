@@ -41,7 +41,14 @@ export function PrincipalView() {
   // Stored grants are listed where they are stored. Effective access also has each resource that inherits them through links.
   const stored = !query.effective;
   const isOpen = !stored && rowTypes.length > 0;
-  const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored };
+  const asked = {
+    project_name: project,
+    principal_id: id,
+    below: tenant,
+    include_sources: true,
+    stored,
+    accept_limited_links: true,
+  };
   const access = useHolders(`access ${stored} ${id}\n${tenant}`, 'resources', asked);
   const shownGroups = 100; // a consultant can be in a team of every tenant
   const groups = useRead(`groups of ${id}\n${tenant}`, () =>
