@@ -260,7 +260,8 @@ func TestHistoryOfLimitedLinks(t *testing.T) {
 				}
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, c.want) {
+		slices.Sort(got)
+		if !slices.Equal(got, c.want) {
 			t.Errorf("%v finds %q, want %q", c.request, got, c.want)
 		}
 	}

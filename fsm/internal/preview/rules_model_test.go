@@ -70,7 +70,8 @@ func compareEffects(h *RulesHistory, withParents bool, rounds int, seen map[stri
 	}
 	r.now = r.version()
 	for round := range rounds {
-		if r.was = r.now; round == 0 && parents != nil && h.Rand.IntN(2) == 0 {
+		r.was = r.now
+		if round == 0 && parents != nil && h.Rand.IntN(2) == 0 {
 			r.commands, r.changes = r.grantOn(Pick(h.Rand, parents))
 		} else {
 			r.commands, r.changes = h.Steps(1 + h.Rand.IntN(3))

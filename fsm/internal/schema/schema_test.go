@@ -182,10 +182,10 @@ func TestRows(t *testing.T) {
 		row  Row
 		want string
 	}{
-		{"issue", Row{"workspace_id": "1", "id": "7", "team_id": "3", "reporter_id": "5"}, "{/ws/1/issue/7 [{/ws/1/issue/7 /ws/1/team/3}] map[reporter:user:5]} 0 [confidential cost status]"},
+		{"issue", Row{"workspace_id": "1", "id": "7", "team_id": "3", "reporter_id": "5"}, "{/ws/1/issue/7 [{/ws/1/issue/7 /ws/1/team/3 }] map[reporter:user:5]} 0 [confidential cost status]"},
 		{"issue", Row{"workspace_id": "1", "id": "7"}, "{/ws/1/issue/7 [] map[]} 1 [confidential cost reporter status]"},
-		{"comment", Row{"workspace_id": "1", "id": "2", "issue_id": "7"}, "{/ws/1/comment/2 [{/ws/1/comment/2 /ws/1/issue/7}] map[]} 1 []"},
-		{"comment", Row{"workspace_id": "1", "id": "2", "issue_id": "7", "team_id": "3"}, "{/ws/1/issue/7 /ws/1/team/3}] map[]} 0 []"},
+		{"comment", Row{"workspace_id": "1", "id": "2", "issue_id": "7"}, "{/ws/1/comment/2 [{/ws/1/comment/2 /ws/1/issue/7 }] map[]} 1 []"},
+		{"comment", Row{"workspace_id": "1", "id": "2", "issue_id": "7", "team_id": "3"}, "{/ws/1/issue/7 /ws/1/team/3 }] map[]} 0 []"},
 		{"files", Row{"bucket": "a/*%"}, "{/files/a%2F%2A%25 [] map[]} 0 []"},
 		{"issue", Row{"workspace_id": "1"}, "the column id is in the path"},
 		{"report", Row{"bucket": "a/b", "id": anyUUID}, "the column bucket is in the path"},

@@ -99,7 +99,8 @@ func (u *Undo) joinLinks() {
 				e.with, isMove = append(e.with, other), isMove || other.want == Absent
 			}
 		}
-		if joined[e.item.Path] = true; isStuck || isRelinked || unlinked || linked && !isMove {
+		joined[e.item.Path] = true
+		if isStuck || isRelinked || unlinked || linked && !isMove {
 			u.keep(e, Reparented)
 		}
 	}

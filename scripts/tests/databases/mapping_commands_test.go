@@ -142,6 +142,12 @@ var mappedCommands = map[string]func(*commandMixer) error{
 	"UnlinkResource": func(m *commandMixer) error {
 		return m.call("UnlinkResource", `"resource_uri": "/boards/%d", "parent_uri": "/shared"`, m.number())
 	},
+	"PutLink": func(m *commandMixer) error {
+		return m.call("PutLink", `"resource_uri": "/boards/%d", "parent_uri": "/shared", "up_to": "viewer"`, m.number())
+	},
+	"DeleteLink": func(m *commandMixer) error {
+		return m.call("DeleteLink", `"resource_uri": "/boards/%d", "parent_uri": "/shared"`, m.number())
+	},
 	"SetDisplayName": func(m *commandMixer) error {
 		return m.call("SetDisplayName", `"resource_uri": %q, "display_name": %q`, m.doc(), m.oneOf("", "Other"))
 	},

@@ -60,7 +60,7 @@ var mistakes = []mistake{
 		edit("fsm/cmd_require.go", "return Result{Err: b.meets(c)}", "if MISTAKE {\nreturn Result{}\n}\nOLD"),
 	}},
 	{checker.Together, "a move keeps the link to the old parent", "handover", []mutant.Edit{
-		edit("fsm/cmd_link.go", "removed = []Link{previous}", "if !MISTAKE {\nOLD\n}"),
+		edit("fsm/cmd_link.go", "removed = []Link{*previous}", "if !MISTAKE {\nOLD\n}"),
 	}},
 	{checker.Imports, "an import drops the row behind a full part", "handover", []mutant.Edit{
 		edit("server/internal/api/changes/import.go", "i.next++", "OLD\nif MISTAKE && number == MaxChanges+1 {\nreturn nil\n}"),
