@@ -619,7 +619,12 @@
       want: a token
     - {<<: *shared, want: [true, true, false]}
     - {op: tenant_history, scope: /ws/1, on_behalf_of: ann, want: ["/ws/1|ann|LINKED|LIMITED_LINK|||/ws/1/space|/ws/1/team||editor"]}
-    - {op: put_link, changes: [{kind: put_link, resource: /ws/1/space, parent: /ws/1/team}], want: a token}
+    - {op: put_link, changes: [{kind: put_link, resource: /ws/1/space, parent: /ws/1/team}], fails: LINK_LIMITED}
+    - op: apply
+      changes:
+        - {kind: put_link, resource: /ws/1/space, parent: /ws/1/team, replaces: {parent: /ws/1/team, up_to: editor}}
+        - {kind: put_link, resource: /ws/1/space, parent: /ws/1/team, up_to: editor}
+      want: a token
     - {<<: *shared, want: [true, true, true]}
     - {op: delete_link, changes: [{kind: delete_link, resource: /ws/1/space, parent: /ws/1/team}], want: a token}
     - {<<: *shared, want: [true, true, false]}

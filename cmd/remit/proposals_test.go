@@ -282,6 +282,8 @@ var comparedProposals = []string{
 	"role/split.go permission create", "role/split.go permission delete", // TestInterruptedSplit
 	"access/explain.go sync why", // TestExplanationPointsToTheRows
 	"api/advice.go sync why",     // TestOffboardingRemovesWhatItCanAndFails
+	// TestHandMadePlainLinkVoidsALimit runs these.
+	"policy/deployment_links.go resource unlink", "api/advice.go export",
 	// TestLinkExpiry and TestSecondLinkNeedsAFlag compare these.
 	"access/endings.go resource link", "access/link.go resource unlink", "access/link_plan.go resource link",
 	// The tests of internal/recovery/impact run or compare these.

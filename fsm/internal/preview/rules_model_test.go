@@ -41,7 +41,7 @@ func TestEffectAgreesWithRulesModel(t *testing.T) {
 
 func TestEffectAgreesWithRulesModelOfLimitedLinks(t *testing.T) {
 	histories, seen := 0, map[string]int{}
-	for seed := range RulesSeeds(testsize.Of(300, 100_000)) {
+	for seed := range RulesSeeds(testsize.Of(1000, 100_000)) {
 		h := NewRulesHistory(t, seed)
 		h.Moves = true
 		h.AddLimits()

@@ -48,10 +48,13 @@ func TestHandMadeLimitedLinks(t *testing.T) {
 func TestHandMadePlainLinkVoidsALimit(t *testing.T) {
 	start(t)
 	clitest.Stage(t, "resource link /b --to /a")
-	deploys(t, limited, "--yes", cli.ExitError, "the link /b to /a for holders of pass would limit nothing", "--without-limits")
+	deploys(t, limited, "--yes", cli.ExitError, "the link /b to /a for holders of pass would limit nothing",
+		"resource unlink /b --from /a --without-limits")
 	clitest.Stage(t, "resource unlink /b --from /a --without-limits --yes")
 	deploys(t, limited, "--yes", cli.ExitOK)
 	says(t, "check anna read --on /b", cli.ExitDenied)
+	says(t, "permission delete pass --yes", cli.ExitError, "it is the pass of links", "export --links")
+	says(t, "export --links", cli.ExitOK, "/a,pass")
 }
 
 func TestDroppedLinkGoesAfterARename(t *testing.T) {

@@ -314,8 +314,8 @@ func manyLimitedLinks() testCase {
 		children = append(children, child)
 		lines = append(lines, child+"|/team|||", child+"|/team||viewer|")
 		c.Given = append(c.Given,
-			change{Kind: "put_link", Resource: child, Parent: "/team", limits: limits{UpTo: new("viewer")}},
 			change{Kind: "put_link", Resource: child, Parent: "/team"},
+			change{Kind: "put_link", Resource: child, Parent: "/team", limits: limits{UpTo: new("viewer")}},
 		)
 	}
 	c.Steps = []step{
