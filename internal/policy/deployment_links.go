@@ -13,7 +13,9 @@ func (d *Deployment) requireEffectiveLimits(stored, desired planner.State, isRem
 	var void []planner.Record
 	for r := range desired.Records {
 		plain := planner.Record{Kind: planner.Link, Resource: r.Resource, Name: r.Name}
-		if r.Kind == planner.Link && r.HasLimits() && stored.Has(plain) && !desired.Has(plain) && !isRemoved[plain] {
+		isLimitedLink := r.Kind == planner.Link && r.HasLimits()
+		isLeftAlone := !desired.Has(plain) && !isRemoved[plain]
+		if isLimitedLink && stored.Has(plain) && isLeftAlone {
 			void = append(void, r)
 		}
 	}
