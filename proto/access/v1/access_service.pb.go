@@ -7196,7 +7196,10 @@ type GetListFilterRequest struct {
 	FixedColumns map[string]string `protobuf:"bytes,14,rep,name=fixed_columns,json=fixedColumns,proto3" json:"fixed_columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// If positive, the response has too_large in place of a filter with more values than this. The node
 	// also gives up once it has examined more grants and links than a filter of this size needs.
-	MaxValues     int32 `protobuf:"varint,15,opt,name=max_values,json=maxValues,proto3" json:"max_values,omitempty"`
+	MaxValues int32 `protobuf:"varint,15,opt,name=max_values,json=maxValues,proto3" json:"max_values,omitempty"`
+	// Render the filter for this index. The response then has search_filter in place of filter, and
+	// search_candidates in place of candidates.
+	SearchIndex   *SearchIndex `protobuf:"bytes,16,opt,name=search_index,json=searchIndex,proto3,oneof" json:"search_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7336,11 +7339,74 @@ func (x *GetListFilterRequest) GetMaxValues() int32 {
 	return 0
 }
 
+func (x *GetListFilterRequest) GetSearchIndex() *SearchIndex {
+	if x != nil {
+		return x.SearchIndex
+	}
+	return nil
+}
+
+// SearchIndex describes an index that has a table's columns as fields of its documents.
+type SearchIndex struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The store: opensearch or qdrant.
+	Store string `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
+	// The field of each column that has another name in the index, such as metadata.page_id for id. A
+	// field has letters, digits, _ and -, with a dot after the name of an object.
+	Fields        map[string]string `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchIndex) Reset() {
+	*x = SearchIndex{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchIndex) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchIndex) ProtoMessage() {}
+
+func (x *SearchIndex) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchIndex.ProtoReflect.Descriptor instead.
+func (*SearchIndex) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{75}
+}
+
+func (x *SearchIndex) GetStore() string {
+	if x != nil {
+		return x.Store
+	}
+	return ""
+}
+
+func (x *SearchIndex) GetFields() map[string]string {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
 // GetListFilterResponse contains the filter.
 type GetListFilterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The filter. It has at most 250,000 values, of 16 MiB in total, and 900 nodes. It is absent if
-	// too_large is set.
+	// too_large is set, or the request has search_index.
 	Filter *Expression `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The revision token of the data that was read.
 	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
@@ -7351,14 +7417,19 @@ type GetListFilterResponse struct {
 	// without a check. It is set if the request has fixed_columns or max_values.
 	Candidates *Expression `protobuf:"bytes,4,opt,name=candidates,proto3" json:"candidates,omitempty"`
 	// Set to true if a mapping feeds the project, as in BatchCheckResponse.
-	HasMapping    *bool `protobuf:"varint,5,opt,name=has_mapping,json=hasMapping,proto3,oneof" json:"has_mapping,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HasMapping *bool `protobuf:"varint,5,opt,name=has_mapping,json=hasMapping,proto3,oneof" json:"has_mapping,omitempty"`
+	// The filter as JSON text, if the request has search_index: a query for OpenSearch, or a filter for
+	// Qdrant. It selects nothing if too_large is set. A client must fail if it is missing.
+	SearchFilter *string `protobuf:"bytes,6,opt,name=search_filter,json=searchFilter,proto3,oneof" json:"search_filter,omitempty"`
+	// The candidates in the same form. It is set only with too_large.
+	SearchCandidates *string `protobuf:"bytes,7,opt,name=search_candidates,json=searchCandidates,proto3,oneof" json:"search_candidates,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *GetListFilterResponse) Reset() {
 	*x = GetListFilterResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7370,7 +7441,7 @@ func (x *GetListFilterResponse) String() string {
 func (*GetListFilterResponse) ProtoMessage() {}
 
 func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[75]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7383,7 +7454,7 @@ func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterResponse.ProtoReflect.Descriptor instead.
 func (*GetListFilterResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{75}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GetListFilterResponse) GetFilter() *Expression {
@@ -7421,6 +7492,20 @@ func (x *GetListFilterResponse) GetHasMapping() bool {
 	return false
 }
 
+func (x *GetListFilterResponse) GetSearchFilter() string {
+	if x != nil && x.SearchFilter != nil {
+		return *x.SearchFilter
+	}
+	return ""
+}
+
+func (x *GetListFilterResponse) GetSearchCandidates() string {
+	if x != nil && x.SearchCandidates != nil {
+		return *x.SearchCandidates
+	}
+	return ""
+}
+
 // Expression is a node of a list filter. There is no negation, and every comparison is false if one
 // of its columns is NULL. A client must fail on an operator or a column type that it does not know.
 type Expression struct {
@@ -7439,7 +7524,7 @@ type Expression struct {
 
 func (x *Expression) Reset() {
 	*x = Expression{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7451,7 +7536,7 @@ func (x *Expression) String() string {
 func (*Expression) ProtoMessage() {}
 
 func (x *Expression) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[76]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7464,7 +7549,7 @@ func (x *Expression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expression.ProtoReflect.Descriptor instead.
 func (*Expression) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{76}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Expression) GetOperator() Operator {
@@ -7508,7 +7593,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7520,7 +7605,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[77]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7533,7 +7618,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{77}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Column) GetName() string {
@@ -7576,7 +7661,7 @@ type UpdatePermissionRulesRequest struct {
 
 func (x *UpdatePermissionRulesRequest) Reset() {
 	*x = UpdatePermissionRulesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7588,7 +7673,7 @@ func (x *UpdatePermissionRulesRequest) String() string {
 func (*UpdatePermissionRulesRequest) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[78]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7601,7 +7686,7 @@ func (x *UpdatePermissionRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{78}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UpdatePermissionRulesRequest) GetProjectName() string {
@@ -7681,7 +7766,7 @@ type SplitPermissionRequest struct {
 
 func (x *SplitPermissionRequest) Reset() {
 	*x = SplitPermissionRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7693,7 +7778,7 @@ func (x *SplitPermissionRequest) String() string {
 func (*SplitPermissionRequest) ProtoMessage() {}
 
 func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[79]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7706,7 +7791,7 @@ func (x *SplitPermissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitPermissionRequest.ProtoReflect.Descriptor instead.
 func (*SplitPermissionRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{79}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SplitPermissionRequest) GetProjectName() string {
@@ -7792,7 +7877,7 @@ type SplitPermissionResponse struct {
 
 func (x *SplitPermissionResponse) Reset() {
 	*x = SplitPermissionResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7804,7 +7889,7 @@ func (x *SplitPermissionResponse) String() string {
 func (*SplitPermissionResponse) ProtoMessage() {}
 
 func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[80]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7817,7 +7902,7 @@ func (x *SplitPermissionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitPermissionResponse.ProtoReflect.Descriptor instead.
 func (*SplitPermissionResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{80}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SplitPermissionResponse) GetMore() bool {
@@ -7893,7 +7978,7 @@ type SplitCounts struct {
 
 func (x *SplitCounts) Reset() {
 	*x = SplitCounts{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7905,7 +7990,7 @@ func (x *SplitCounts) String() string {
 func (*SplitCounts) ProtoMessage() {}
 
 func (x *SplitCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[81]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7918,7 +8003,7 @@ func (x *SplitCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitCounts.ProtoReflect.Descriptor instead.
 func (*SplitCounts) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{81}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SplitCounts) GetRoles() int64 {
@@ -7966,7 +8051,7 @@ type UpdatePermissionRulesResponse struct {
 
 func (x *UpdatePermissionRulesResponse) Reset() {
 	*x = UpdatePermissionRulesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7978,7 +8063,7 @@ func (x *UpdatePermissionRulesResponse) String() string {
 func (*UpdatePermissionRulesResponse) ProtoMessage() {}
 
 func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[82]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7991,7 +8076,7 @@ func (x *UpdatePermissionRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePermissionRulesResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePermissionRulesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{82}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *UpdatePermissionRulesResponse) GetPermission() *v1.Permission {
@@ -8052,7 +8137,7 @@ type RequirementResult struct {
 
 func (x *RequirementResult) Reset() {
 	*x = RequirementResult{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8064,7 +8149,7 @@ func (x *RequirementResult) String() string {
 func (*RequirementResult) ProtoMessage() {}
 
 func (x *RequirementResult) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[83]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8077,7 +8162,7 @@ func (x *RequirementResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequirementResult.ProtoReflect.Descriptor instead.
 func (*RequirementResult) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{83}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RequirementResult) GetPermission() string {
@@ -8163,7 +8248,7 @@ type ResourceStop struct {
 
 func (x *ResourceStop) Reset() {
 	*x = ResourceStop{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8175,7 +8260,7 @@ func (x *ResourceStop) String() string {
 func (*ResourceStop) ProtoMessage() {}
 
 func (x *ResourceStop) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[84]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8188,7 +8273,7 @@ func (x *ResourceStop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceStop.ProtoReflect.Descriptor instead.
 func (*ResourceStop) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{84}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ResourceStop) GetPrincipalId() string {
@@ -8240,7 +8325,7 @@ type HolderException struct {
 
 func (x *HolderException) Reset() {
 	*x = HolderException{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8252,7 +8337,7 @@ func (x *HolderException) String() string {
 func (*HolderException) ProtoMessage() {}
 
 func (x *HolderException) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[85]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8265,7 +8350,7 @@ func (x *HolderException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HolderException.ProtoReflect.Descriptor instead.
 func (*HolderException) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{85}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *HolderException) GetPrincipalId() string {
@@ -8306,7 +8391,7 @@ type StopOnResourceRequest struct {
 
 func (x *StopOnResourceRequest) Reset() {
 	*x = StopOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8318,7 +8403,7 @@ func (x *StopOnResourceRequest) String() string {
 func (*StopOnResourceRequest) ProtoMessage() {}
 
 func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[86]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8331,7 +8416,7 @@ func (x *StopOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StopOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{86}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *StopOnResourceRequest) GetProjectName() string {
@@ -8410,7 +8495,7 @@ type StopOnResourceResponse struct {
 
 func (x *StopOnResourceResponse) Reset() {
 	*x = StopOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8422,7 +8507,7 @@ func (x *StopOnResourceResponse) String() string {
 func (*StopOnResourceResponse) ProtoMessage() {}
 
 func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[87]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8435,7 +8520,7 @@ func (x *StopOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StopOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{87}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *StopOnResourceResponse) GetChanged() bool {
@@ -8500,7 +8585,7 @@ type RemainingAccess struct {
 
 func (x *RemainingAccess) Reset() {
 	*x = RemainingAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8512,7 +8597,7 @@ func (x *RemainingAccess) String() string {
 func (*RemainingAccess) ProtoMessage() {}
 
 func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[88]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8525,7 +8610,7 @@ func (x *RemainingAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemainingAccess.ProtoReflect.Descriptor instead.
 func (*RemainingAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{88}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RemainingAccess) GetResourceUri() string {
@@ -8568,7 +8653,7 @@ type StartOnResourceRequest struct {
 
 func (x *StartOnResourceRequest) Reset() {
 	*x = StartOnResourceRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8580,7 +8665,7 @@ func (x *StartOnResourceRequest) String() string {
 func (*StartOnResourceRequest) ProtoMessage() {}
 
 func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[89]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8593,7 +8678,7 @@ func (x *StartOnResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceRequest.ProtoReflect.Descriptor instead.
 func (*StartOnResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{89}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StartOnResourceRequest) GetProjectName() string {
@@ -8667,7 +8752,7 @@ type StartOnResourceResponse struct {
 
 func (x *StartOnResourceResponse) Reset() {
 	*x = StartOnResourceResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8679,7 +8764,7 @@ func (x *StartOnResourceResponse) String() string {
 func (*StartOnResourceResponse) ProtoMessage() {}
 
 func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[90]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8692,7 +8777,7 @@ func (x *StartOnResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartOnResourceResponse.ProtoReflect.Descriptor instead.
 func (*StartOnResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{90}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StartOnResourceResponse) GetChanged() bool {
@@ -8743,7 +8828,7 @@ type ListResourceStopsRequest struct {
 
 func (x *ListResourceStopsRequest) Reset() {
 	*x = ListResourceStopsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8755,7 +8840,7 @@ func (x *ListResourceStopsRequest) String() string {
 func (*ListResourceStopsRequest) ProtoMessage() {}
 
 func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[91]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8768,7 +8853,7 @@ func (x *ListResourceStopsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsRequest.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{91}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListResourceStopsRequest) GetProjectName() string {
@@ -8849,7 +8934,7 @@ type ListResourceStopsResponse struct {
 
 func (x *ListResourceStopsResponse) Reset() {
 	*x = ListResourceStopsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8861,7 +8946,7 @@ func (x *ListResourceStopsResponse) String() string {
 func (*ListResourceStopsResponse) ProtoMessage() {}
 
 func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[92]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8874,7 +8959,7 @@ func (x *ListResourceStopsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourceStopsResponse.ProtoReflect.Descriptor instead.
 func (*ListResourceStopsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{92}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ListResourceStopsResponse) GetStops() []*ResourceStop {
@@ -8912,7 +8997,7 @@ type ResourceTypes struct {
 
 func (x *ResourceTypes) Reset() {
 	*x = ResourceTypes{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8924,7 +9009,7 @@ func (x *ResourceTypes) String() string {
 func (*ResourceTypes) ProtoMessage() {}
 
 func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[93]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8937,7 +9022,7 @@ func (x *ResourceTypes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceTypes.ProtoReflect.Descriptor instead.
 func (*ResourceTypes) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{93}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ResourceTypes) GetTypes() []*ResourceType {
@@ -8978,7 +9063,7 @@ type ResourceType struct {
 
 func (x *ResourceType) Reset() {
 	*x = ResourceType{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8990,7 +9075,7 @@ func (x *ResourceType) String() string {
 func (*ResourceType) ProtoMessage() {}
 
 func (x *ResourceType) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[94]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9003,7 +9088,7 @@ func (x *ResourceType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceType.ProtoReflect.Descriptor instead.
 func (*ResourceType) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{94}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ResourceType) GetName() string {
@@ -9078,7 +9163,7 @@ type TypeError struct {
 
 func (x *TypeError) Reset() {
 	*x = TypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9090,7 +9175,7 @@ func (x *TypeError) String() string {
 func (*TypeError) ProtoMessage() {}
 
 func (x *TypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[95]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9103,7 +9188,7 @@ func (x *TypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TypeError.ProtoReflect.Descriptor instead.
 func (*TypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{95}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *TypeError) GetKind() TypeErrorKind {
@@ -9172,7 +9257,7 @@ type ChainEnd struct {
 
 func (x *ChainEnd) Reset() {
 	*x = ChainEnd{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9184,7 +9269,7 @@ func (x *ChainEnd) String() string {
 func (*ChainEnd) ProtoMessage() {}
 
 func (x *ChainEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[96]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9197,7 +9282,7 @@ func (x *ChainEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainEnd.ProtoReflect.Descriptor instead.
 func (*ChainEnd) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{96}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ChainEnd) GetResourceUri() string {
@@ -9243,7 +9328,7 @@ type GetResourceTypesRequest struct {
 
 func (x *GetResourceTypesRequest) Reset() {
 	*x = GetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9255,7 +9340,7 @@ func (x *GetResourceTypesRequest) String() string {
 func (*GetResourceTypesRequest) ProtoMessage() {}
 
 func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[97]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9268,7 +9353,7 @@ func (x *GetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{97}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *GetResourceTypesRequest) GetProjectName() string {
@@ -9307,7 +9392,7 @@ type GetResourceTypesResponse struct {
 
 func (x *GetResourceTypesResponse) Reset() {
 	*x = GetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9319,7 +9404,7 @@ func (x *GetResourceTypesResponse) String() string {
 func (*GetResourceTypesResponse) ProtoMessage() {}
 
 func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[98]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9332,7 +9417,7 @@ func (x *GetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*GetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{98}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *GetResourceTypesResponse) GetResourceTypes() *ResourceTypes {
@@ -9376,7 +9461,7 @@ type SetResourceTypesRequest struct {
 
 func (x *SetResourceTypesRequest) Reset() {
 	*x = SetResourceTypesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9388,7 +9473,7 @@ func (x *SetResourceTypesRequest) String() string {
 func (*SetResourceTypesRequest) ProtoMessage() {}
 
 func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[99]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9401,7 +9486,7 @@ func (x *SetResourceTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesRequest.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{99}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SetResourceTypesRequest) GetProjectName() string {
@@ -9452,7 +9537,7 @@ type SetResourceTypesResponse struct {
 
 func (x *SetResourceTypesResponse) Reset() {
 	*x = SetResourceTypesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9464,7 +9549,7 @@ func (x *SetResourceTypesResponse) String() string {
 func (*SetResourceTypesResponse) ProtoMessage() {}
 
 func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[100]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9477,7 +9562,7 @@ func (x *SetResourceTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetResourceTypesResponse.ProtoReflect.Descriptor instead.
 func (*SetResourceTypesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{100}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SetResourceTypesResponse) GetChanged() bool {
@@ -9514,7 +9599,7 @@ type ListStoredTypeErrorsRequest struct {
 
 func (x *ListStoredTypeErrorsRequest) Reset() {
 	*x = ListStoredTypeErrorsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9526,7 +9611,7 @@ func (x *ListStoredTypeErrorsRequest) String() string {
 func (*ListStoredTypeErrorsRequest) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[101]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9539,7 +9624,7 @@ func (x *ListStoredTypeErrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{101}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ListStoredTypeErrorsRequest) GetProjectName() string {
@@ -9592,7 +9677,7 @@ type ListStoredTypeErrorsResponse struct {
 
 func (x *ListStoredTypeErrorsResponse) Reset() {
 	*x = ListStoredTypeErrorsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9604,7 +9689,7 @@ func (x *ListStoredTypeErrorsResponse) String() string {
 func (*ListStoredTypeErrorsResponse) ProtoMessage() {}
 
 func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[102]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9617,7 +9702,7 @@ func (x *ListStoredTypeErrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoredTypeErrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoredTypeErrorsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{102}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ListStoredTypeErrorsResponse) GetErrors() []*StoredTypeError {
@@ -9659,7 +9744,7 @@ type StoredTypeError struct {
 
 func (x *StoredTypeError) Reset() {
 	*x = StoredTypeError{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9671,7 +9756,7 @@ func (x *StoredTypeError) String() string {
 func (*StoredTypeError) ProtoMessage() {}
 
 func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[103]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9684,7 +9769,7 @@ func (x *StoredTypeError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredTypeError.ProtoReflect.Descriptor instead.
 func (*StoredTypeError) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{103}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *StoredTypeError) GetError() *TypeError {
@@ -9732,7 +9817,7 @@ type DescribePrincipalsRequest struct {
 
 func (x *DescribePrincipalsRequest) Reset() {
 	*x = DescribePrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9744,7 +9829,7 @@ func (x *DescribePrincipalsRequest) String() string {
 func (*DescribePrincipalsRequest) ProtoMessage() {}
 
 func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[104]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9757,7 +9842,7 @@ func (x *DescribePrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{104}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DescribePrincipalsRequest) GetProjectName() string {
@@ -9801,7 +9886,7 @@ type DescribePrincipalsResponse struct {
 
 func (x *DescribePrincipalsResponse) Reset() {
 	*x = DescribePrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9813,7 +9898,7 @@ func (x *DescribePrincipalsResponse) String() string {
 func (*DescribePrincipalsResponse) ProtoMessage() {}
 
 func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[105]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9826,7 +9911,7 @@ func (x *DescribePrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*DescribePrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{105}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DescribePrincipalsResponse) GetPrincipals() []*NamedPrincipal {
@@ -9856,7 +9941,7 @@ type NamedPrincipal struct {
 
 func (x *NamedPrincipal) Reset() {
 	*x = NamedPrincipal{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9868,7 +9953,7 @@ func (x *NamedPrincipal) String() string {
 func (*NamedPrincipal) ProtoMessage() {}
 
 func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[106]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9881,7 +9966,7 @@ func (x *NamedPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedPrincipal.ProtoReflect.Descriptor instead.
 func (*NamedPrincipal) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{106}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *NamedPrincipal) GetPrincipalId() string {
@@ -9911,7 +9996,7 @@ type ParseConditionsRequest struct {
 
 func (x *ParseConditionsRequest) Reset() {
 	*x = ParseConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9923,7 +10008,7 @@ func (x *ParseConditionsRequest) String() string {
 func (*ParseConditionsRequest) ProtoMessage() {}
 
 func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[107]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9936,7 +10021,7 @@ func (x *ParseConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParseConditionsRequest.ProtoReflect.Descriptor instead.
 func (*ParseConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{107}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ParseConditionsRequest) GetProjectName() string {
@@ -9967,7 +10052,7 @@ type ParseConditionsResponse struct {
 
 func (x *ParseConditionsResponse) Reset() {
 	*x = ParseConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9979,7 +10064,7 @@ func (x *ParseConditionsResponse) String() string {
 func (*ParseConditionsResponse) ProtoMessage() {}
 
 func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[108]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9992,7 +10077,7 @@ func (x *ParseConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParseConditionsResponse.ProtoReflect.Descriptor instead.
 func (*ParseConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{108}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ParseConditionsResponse) GetConditions() []string {
@@ -10032,7 +10117,7 @@ type ListPeopleRequest struct {
 
 func (x *ListPeopleRequest) Reset() {
 	*x = ListPeopleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10044,7 +10129,7 @@ func (x *ListPeopleRequest) String() string {
 func (*ListPeopleRequest) ProtoMessage() {}
 
 func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[109]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10057,7 +10142,7 @@ func (x *ListPeopleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeopleRequest.ProtoReflect.Descriptor instead.
 func (*ListPeopleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{109}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListPeopleRequest) GetProjectName() string {
@@ -10132,7 +10217,7 @@ type ListPeopleResponse struct {
 
 func (x *ListPeopleResponse) Reset() {
 	*x = ListPeopleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10144,7 +10229,7 @@ func (x *ListPeopleResponse) String() string {
 func (*ListPeopleResponse) ProtoMessage() {}
 
 func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[110]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10157,7 +10242,7 @@ func (x *ListPeopleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeopleResponse.ProtoReflect.Descriptor instead.
 func (*ListPeopleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{110}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ListPeopleResponse) GetPeople() []*TenantPerson {
@@ -10235,7 +10320,7 @@ type TenantPerson struct {
 
 func (x *TenantPerson) Reset() {
 	*x = TenantPerson{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10247,7 +10332,7 @@ func (x *TenantPerson) String() string {
 func (*TenantPerson) ProtoMessage() {}
 
 func (x *TenantPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[111]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10260,7 +10345,7 @@ func (x *TenantPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPerson.ProtoReflect.Descriptor instead.
 func (*TenantPerson) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{111}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *TenantPerson) GetPrincipalId() string {
@@ -10340,7 +10425,7 @@ type TenantAccess struct {
 
 func (x *TenantAccess) Reset() {
 	*x = TenantAccess{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[112]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10352,7 +10437,7 @@ func (x *TenantAccess) String() string {
 func (*TenantAccess) ProtoMessage() {}
 
 func (x *TenantAccess) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[112]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10365,7 +10450,7 @@ func (x *TenantAccess) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantAccess.ProtoReflect.Descriptor instead.
 func (*TenantAccess) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{112}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *TenantAccess) GetRole() string {
@@ -11149,7 +11234,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05token\x129\n" +
 	"\rlimited_links\x18\x04 \x03(\v2\x14.permissions.v1.LinkR\flimitedLinksB\r\n" +
-	"\v_pagination\"\xa2\a\n" +
+	"\v_pagination\"\xf3\a\n" +
 	"\x14GetListFilterRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -11169,7 +11254,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\r \x01(\tR\x05token\x12V\n" +
 	"\rfixed_columns\x18\x0e \x03(\v21.access.v1.GetListFilterRequest.FixedColumnsEntryR\ffixedColumns\x12\x1d\n" +
 	"\n" +
-	"max_values\x18\x0f \x01(\x05R\tmaxValues\x1aA\n" +
+	"max_values\x18\x0f \x01(\x05R\tmaxValues\x12>\n" +
+	"\fsearch_index\x18\x10 \x01(\v2\x16.access.v1.SearchIndexH\x01R\vsearchIndex\x88\x01\x01\x1aA\n" +
 	"\x13ValueTemplatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
@@ -11179,7 +11265,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x11FixedColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
-	"\a_acting\"\xe6\x01\n" +
+	"\a_actingB\x0f\n" +
+	"\r_search_index\"\x9a\x01\n" +
+	"\vSearchIndex\x12\x14\n" +
+	"\x05store\x18\x01 \x01(\tR\x05store\x12:\n" +
+	"\x06fields\x18\x02 \x03(\v2\".access.v1.SearchIndex.FieldsEntryR\x06fields\x1a9\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xea\x02\n" +
 	"\x15GetListFilterResponse\x12-\n" +
 	"\x06filter\x18\x01 \x01(\v2\x15.access.v1.ExpressionR\x06filter\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x1b\n" +
@@ -11188,8 +11281,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"candidates\x18\x04 \x01(\v2\x15.access.v1.ExpressionR\n" +
 	"candidates\x12$\n" +
 	"\vhas_mapping\x18\x05 \x01(\bH\x00R\n" +
-	"hasMapping\x88\x01\x01B\x0e\n" +
-	"\f_has_mapping\"\xb5\x01\n" +
+	"hasMapping\x88\x01\x01\x12(\n" +
+	"\rsearch_filter\x18\x06 \x01(\tH\x01R\fsearchFilter\x88\x01\x01\x120\n" +
+	"\x11search_candidates\x18\a \x01(\tH\x02R\x10searchCandidates\x88\x01\x01B\x0e\n" +
+	"\f_has_mappingB\x10\n" +
+	"\x0e_search_filterB\x14\n" +
+	"\x12_search_candidates\"\xb5\x01\n" +
 	"\n" +
 	"Expression\x12/\n" +
 	"\boperator\x18\x01 \x01(\x0e2\x13.access.v1.OperatorR\boperator\x121\n" +
@@ -11586,7 +11683,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 125)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -11667,339 +11764,343 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*ListLinksRequest)(nil),              // 76: access.v1.ListLinksRequest
 	(*ListLinksResponse)(nil),             // 77: access.v1.ListLinksResponse
 	(*GetListFilterRequest)(nil),          // 78: access.v1.GetListFilterRequest
-	(*GetListFilterResponse)(nil),         // 79: access.v1.GetListFilterResponse
-	(*Expression)(nil),                    // 80: access.v1.Expression
-	(*Column)(nil),                        // 81: access.v1.Column
-	(*UpdatePermissionRulesRequest)(nil),  // 82: access.v1.UpdatePermissionRulesRequest
-	(*SplitPermissionRequest)(nil),        // 83: access.v1.SplitPermissionRequest
-	(*SplitPermissionResponse)(nil),       // 84: access.v1.SplitPermissionResponse
-	(*SplitCounts)(nil),                   // 85: access.v1.SplitCounts
-	(*UpdatePermissionRulesResponse)(nil), // 86: access.v1.UpdatePermissionRulesResponse
-	(*RequirementResult)(nil),             // 87: access.v1.RequirementResult
-	(*ResourceStop)(nil),                  // 88: access.v1.ResourceStop
-	(*HolderException)(nil),               // 89: access.v1.HolderException
-	(*StopOnResourceRequest)(nil),         // 90: access.v1.StopOnResourceRequest
-	(*StopOnResourceResponse)(nil),        // 91: access.v1.StopOnResourceResponse
-	(*RemainingAccess)(nil),               // 92: access.v1.RemainingAccess
-	(*StartOnResourceRequest)(nil),        // 93: access.v1.StartOnResourceRequest
-	(*StartOnResourceResponse)(nil),       // 94: access.v1.StartOnResourceResponse
-	(*ListResourceStopsRequest)(nil),      // 95: access.v1.ListResourceStopsRequest
-	(*ListResourceStopsResponse)(nil),     // 96: access.v1.ListResourceStopsResponse
-	(*ResourceTypes)(nil),                 // 97: access.v1.ResourceTypes
-	(*ResourceType)(nil),                  // 98: access.v1.ResourceType
-	(*TypeError)(nil),                     // 99: access.v1.TypeError
-	(*ChainEnd)(nil),                      // 100: access.v1.ChainEnd
-	(*GetResourceTypesRequest)(nil),       // 101: access.v1.GetResourceTypesRequest
-	(*GetResourceTypesResponse)(nil),      // 102: access.v1.GetResourceTypesResponse
-	(*SetResourceTypesRequest)(nil),       // 103: access.v1.SetResourceTypesRequest
-	(*SetResourceTypesResponse)(nil),      // 104: access.v1.SetResourceTypesResponse
-	(*ListStoredTypeErrorsRequest)(nil),   // 105: access.v1.ListStoredTypeErrorsRequest
-	(*ListStoredTypeErrorsResponse)(nil),  // 106: access.v1.ListStoredTypeErrorsResponse
-	(*StoredTypeError)(nil),               // 107: access.v1.StoredTypeError
-	(*DescribePrincipalsRequest)(nil),     // 108: access.v1.DescribePrincipalsRequest
-	(*DescribePrincipalsResponse)(nil),    // 109: access.v1.DescribePrincipalsResponse
-	(*NamedPrincipal)(nil),                // 110: access.v1.NamedPrincipal
-	(*ParseConditionsRequest)(nil),        // 111: access.v1.ParseConditionsRequest
-	(*ParseConditionsResponse)(nil),       // 112: access.v1.ParseConditionsResponse
-	(*ListPeopleRequest)(nil),             // 113: access.v1.ListPeopleRequest
-	(*ListPeopleResponse)(nil),            // 114: access.v1.ListPeopleResponse
-	(*TenantPerson)(nil),                  // 115: access.v1.TenantPerson
-	(*TenantAccess)(nil),                  // 116: access.v1.TenantAccess
-	nil,                                   // 117: access.v1.Question.ValuesEntry
-	nil,                                   // 118: access.v1.Problem.MetadataEntry
-	nil,                                   // 119: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 120: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 121: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 122: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 123: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 124: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 125: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 126: access.v1.GetListFilterRequest.FixedColumnsEntry
-	nil,                                   // 127: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 128: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 129: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 130: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 131: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 132: permissions.v1.Omitted
-	(*v11.Event)(nil),                     // 133: history.v1.Event
-	(*v11.NamedRecord)(nil),               // 134: history.v1.NamedRecord
-	(*timestamppb.Timestamp)(nil),         // 135: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 136: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 137: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 138: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 139: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 140: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 141: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 142: history.v1.RecordType
+	(*SearchIndex)(nil),                   // 79: access.v1.SearchIndex
+	(*GetListFilterResponse)(nil),         // 80: access.v1.GetListFilterResponse
+	(*Expression)(nil),                    // 81: access.v1.Expression
+	(*Column)(nil),                        // 82: access.v1.Column
+	(*UpdatePermissionRulesRequest)(nil),  // 83: access.v1.UpdatePermissionRulesRequest
+	(*SplitPermissionRequest)(nil),        // 84: access.v1.SplitPermissionRequest
+	(*SplitPermissionResponse)(nil),       // 85: access.v1.SplitPermissionResponse
+	(*SplitCounts)(nil),                   // 86: access.v1.SplitCounts
+	(*UpdatePermissionRulesResponse)(nil), // 87: access.v1.UpdatePermissionRulesResponse
+	(*RequirementResult)(nil),             // 88: access.v1.RequirementResult
+	(*ResourceStop)(nil),                  // 89: access.v1.ResourceStop
+	(*HolderException)(nil),               // 90: access.v1.HolderException
+	(*StopOnResourceRequest)(nil),         // 91: access.v1.StopOnResourceRequest
+	(*StopOnResourceResponse)(nil),        // 92: access.v1.StopOnResourceResponse
+	(*RemainingAccess)(nil),               // 93: access.v1.RemainingAccess
+	(*StartOnResourceRequest)(nil),        // 94: access.v1.StartOnResourceRequest
+	(*StartOnResourceResponse)(nil),       // 95: access.v1.StartOnResourceResponse
+	(*ListResourceStopsRequest)(nil),      // 96: access.v1.ListResourceStopsRequest
+	(*ListResourceStopsResponse)(nil),     // 97: access.v1.ListResourceStopsResponse
+	(*ResourceTypes)(nil),                 // 98: access.v1.ResourceTypes
+	(*ResourceType)(nil),                  // 99: access.v1.ResourceType
+	(*TypeError)(nil),                     // 100: access.v1.TypeError
+	(*ChainEnd)(nil),                      // 101: access.v1.ChainEnd
+	(*GetResourceTypesRequest)(nil),       // 102: access.v1.GetResourceTypesRequest
+	(*GetResourceTypesResponse)(nil),      // 103: access.v1.GetResourceTypesResponse
+	(*SetResourceTypesRequest)(nil),       // 104: access.v1.SetResourceTypesRequest
+	(*SetResourceTypesResponse)(nil),      // 105: access.v1.SetResourceTypesResponse
+	(*ListStoredTypeErrorsRequest)(nil),   // 106: access.v1.ListStoredTypeErrorsRequest
+	(*ListStoredTypeErrorsResponse)(nil),  // 107: access.v1.ListStoredTypeErrorsResponse
+	(*StoredTypeError)(nil),               // 108: access.v1.StoredTypeError
+	(*DescribePrincipalsRequest)(nil),     // 109: access.v1.DescribePrincipalsRequest
+	(*DescribePrincipalsResponse)(nil),    // 110: access.v1.DescribePrincipalsResponse
+	(*NamedPrincipal)(nil),                // 111: access.v1.NamedPrincipal
+	(*ParseConditionsRequest)(nil),        // 112: access.v1.ParseConditionsRequest
+	(*ParseConditionsResponse)(nil),       // 113: access.v1.ParseConditionsResponse
+	(*ListPeopleRequest)(nil),             // 114: access.v1.ListPeopleRequest
+	(*ListPeopleResponse)(nil),            // 115: access.v1.ListPeopleResponse
+	(*TenantPerson)(nil),                  // 116: access.v1.TenantPerson
+	(*TenantAccess)(nil),                  // 117: access.v1.TenantAccess
+	nil,                                   // 118: access.v1.Question.ValuesEntry
+	nil,                                   // 119: access.v1.Problem.MetadataEntry
+	nil,                                   // 120: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 121: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 122: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 123: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 124: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 125: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 126: access.v1.GetListFilterRequest.ValuesEntry
+	nil,                                   // 127: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 128: access.v1.SearchIndex.FieldsEntry
+	nil,                                   // 129: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 130: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 131: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 132: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 133: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 134: permissions.v1.Omitted
+	(*v11.Event)(nil),                     // 135: history.v1.Event
+	(*v11.NamedRecord)(nil),               // 136: history.v1.NamedRecord
+	(*timestamppb.Timestamp)(nil),         // 137: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 138: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 139: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 140: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 141: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 142: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 143: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 144: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	129, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	117, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	131, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	131, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	132, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	118, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	133, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	118, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	129, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	119, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	131, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	129, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	120, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	131, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	119, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	131, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	132, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	120, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	133, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	131, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	132, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	121, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	133, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	15,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	16,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	87,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	132, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
-	99,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
+	88,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
+	134, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	100, // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
 	13,  // 22: access.v1.ExplainResponse.cause:type_name -> access.v1.DenialCause
 	14,  // 23: access.v1.DenialCause.facts:type_name -> access.v1.CauseFacts
 	19,  // 24: access.v1.CauseFacts.condition:type_name -> access.v1.UnmetCondition
-	88,  // 25: access.v1.CauseFacts.stop:type_name -> access.v1.ResourceStop
-	133, // 26: access.v1.CauseFacts.event:type_name -> history.v1.Event
-	134, // 27: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	134, // 28: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	133, // 29: access.v1.Source.granted:type_name -> history.v1.Event
-	134, // 30: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	135, // 31: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	131, // 32: access.v1.Source.links:type_name -> permissions.v1.Link
+	89,  // 25: access.v1.CauseFacts.stop:type_name -> access.v1.ResourceStop
+	135, // 26: access.v1.CauseFacts.event:type_name -> history.v1.Event
+	136, // 27: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	136, // 28: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	135, // 29: access.v1.Source.granted:type_name -> history.v1.Event
+	136, // 30: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	137, // 31: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	133, // 32: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 33: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	134, // 34: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	133, // 35: access.v1.Denial.revoked:type_name -> history.v1.Event
+	136, // 34: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	135, // 35: access.v1.Denial.revoked:type_name -> history.v1.Event
 	15,  // 36: access.v1.Denial.closed_off:type_name -> access.v1.Source
 	19,  // 37: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
 	18,  // 38: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
-	88,  // 39: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
+	89,  // 39: access.v1.Denial.stop:type_name -> access.v1.ResourceStop
 	15,  // 40: access.v1.Denial.blocked:type_name -> access.v1.Source
-	100, // 41: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
+	101, // 41: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
 	13,  // 42: access.v1.Denial.cause:type_name -> access.v1.DenialCause
 	17,  // 43: access.v1.Denial.blocking_link:type_name -> access.v1.BlockingLink
-	131, // 44: access.v1.BlockingLink.link:type_name -> permissions.v1.Link
+	133, // 44: access.v1.BlockingLink.link:type_name -> permissions.v1.Link
 	15,  // 45: access.v1.BlockingLink.source:type_name -> access.v1.Source
 	15,  // 46: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	134, // 47: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	136, // 48: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 49: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	121, // 50: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	131, // 51: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	136, // 47: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	138, // 48: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 49: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	122, // 50: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	133, // 51: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
 	22,  // 52: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	137, // 53: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	132, // 54: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
-	99,  // 55: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
+	139, // 53: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	134, // 54: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	100, // 55: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
 	15,  // 56: access.v1.Holder.sources:type_name -> access.v1.Source
-	89,  // 57: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	136, // 58: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 59: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 60: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	122, // 61: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	131, // 62: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	137, // 63: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	90,  // 57: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
+	138, // 58: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 59: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	132, // 60: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	123, // 61: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	133, // 62: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	139, // 63: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	22,  // 64: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	136, // 65: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 66: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	130, // 67: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	123, // 68: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	131, // 69: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	137, // 70: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	138, // 65: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 66: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	132, // 67: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	124, // 68: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	133, // 69: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	139, // 70: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	28,  // 71: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	129, // 72: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	131, // 72: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
 	30,  // 73: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	135, // 74: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	133, // 75: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	135, // 76: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	129, // 77: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	137, // 74: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	135, // 75: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	137, // 76: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	131, // 77: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
 	75,  // 78: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	110, // 79: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	136, // 80: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 81: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	137, // 82: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	136, // 83: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 84: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	111, // 79: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
+	138, // 80: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 81: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	139, // 82: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	138, // 83: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 84: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 85: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	137, // 86: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	135, // 87: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	134, // 88: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	134, // 89: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	131, // 90: access.v1.Ending.link:type_name -> permissions.v1.Link
-	135, // 91: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	139, // 86: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	137, // 87: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	136, // 88: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	136, // 89: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	133, // 90: access.v1.Ending.link:type_name -> permissions.v1.Link
+	137, // 91: access.v1.Group.until:type_name -> google.protobuf.Timestamp
 	40,  // 92: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	129, // 93: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	131, // 93: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
 	40,  // 94: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	136, // 95: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 96: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	138, // 95: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 96: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	40,  // 97: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	137, // 98: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	135, // 99: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	135, // 100: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	136, // 101: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 102: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	139, // 98: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	137, // 99: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	137, // 100: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	138, // 101: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 102: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
 	55,  // 103: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	137, // 104: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	135, // 105: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	138, // 106: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	139, // 104: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	137, // 105: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	140, // 106: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
 	60,  // 107: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	135, // 108: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	136, // 109: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 110: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	137, // 111: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	139, // 112: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	138, // 113: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	136, // 114: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 115: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	138, // 116: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	137, // 117: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	137, // 108: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	138, // 109: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 110: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	139, // 111: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	141, // 112: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	140, // 113: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	138, // 114: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 115: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	140, // 116: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	139, // 117: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	40,  // 118: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	136, // 119: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 120: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	138, // 119: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 120: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	40,  // 121: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	137, // 122: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	129, // 123: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	139, // 122: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	131, // 123: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
 	75,  // 124: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	131, // 125: access.v1.Resource.limited_links:type_name -> permissions.v1.Link
-	136, // 126: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 127: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	131, // 128: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	137, // 129: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	131, // 130: access.v1.ListLinksResponse.limited_links:type_name -> permissions.v1.Link
-	131, // 131: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	124, // 132: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	125, // 133: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	130, // 134: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	129, // 135: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	126, // 136: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
-	80,  // 137: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
-	80,  // 138: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
-	1,   // 139: access.v1.Expression.operator:type_name -> access.v1.Operator
-	80,  // 140: access.v1.Expression.operands:type_name -> access.v1.Expression
-	81,  // 141: access.v1.Expression.columns:type_name -> access.v1.Column
-	2,   // 142: access.v1.Column.type:type_name -> access.v1.ColumnType
-	140, // 143: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	140, // 144: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
-	85,  // 145: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
-	141, // 146: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
-	141, // 147: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
-	15,  // 148: access.v1.RequirementResult.sources:type_name -> access.v1.Source
-	16,  // 149: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
-	87,  // 150: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
-	60,  // 151: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
-	92,  // 152: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	136, // 153: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 154: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
-	88,  // 155: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	137, // 156: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	98,  // 157: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	127, // 158: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	131, // 159: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	128, // 160: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
-	3,   // 161: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	131, // 162: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	129, // 163: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
-	97,  // 164: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
-	97,  // 165: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
-	97,  // 166: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	136, // 167: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 168: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
-	107, // 169: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	137, // 170: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	99,  // 171: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	142, // 172: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	129, // 173: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	110, // 174: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	136, // 175: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	129, // 176: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
-	115, // 177: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
-	137, // 178: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	116, // 179: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
-	88,  // 180: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
-	135, // 181: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
-	4,   // 182: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 183: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 184: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	20,  // 185: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	113, // 186: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
-	23,  // 187: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	25,  // 188: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	27,  // 189: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	31,  // 190: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	33,  // 191: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	35,  // 192: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	38,  // 193: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	41,  // 194: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	43,  // 195: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	45,  // 196: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	47,  // 197: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	49,  // 198: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	51,  // 199: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	53,  // 200: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	56,  // 201: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	58,  // 202: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	61,  // 203: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	63,  // 204: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	65,  // 205: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	67,  // 206: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	69,  // 207: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	71,  // 208: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	73,  // 209: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	76,  // 210: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	78,  // 211: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	82,  // 212: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	111, // 213: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
-	83,  // 214: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
-	90,  // 215: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	93,  // 216: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	95,  // 217: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	101, // 218: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	103, // 219: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	105, // 220: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	108, // 221: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 222: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 223: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 224: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	21,  // 225: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	114, // 226: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
-	24,  // 227: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	26,  // 228: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	29,  // 229: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	32,  // 230: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	34,  // 231: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	36,  // 232: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	39,  // 233: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	42,  // 234: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	44,  // 235: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	46,  // 236: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	48,  // 237: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	50,  // 238: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	52,  // 239: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	54,  // 240: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	57,  // 241: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	59,  // 242: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	62,  // 243: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	64,  // 244: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	66,  // 245: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	68,  // 246: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	70,  // 247: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	72,  // 248: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	74,  // 249: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	77,  // 250: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	79,  // 251: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	86,  // 252: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	112, // 253: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
-	84,  // 254: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
-	91,  // 255: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	94,  // 256: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	96,  // 257: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	102, // 258: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	104, // 259: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	106, // 260: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	109, // 261: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	222, // [222:262] is the sub-list for method output_type
-	182, // [182:222] is the sub-list for method input_type
-	182, // [182:182] is the sub-list for extension type_name
-	182, // [182:182] is the sub-list for extension extendee
-	0,   // [0:182] is the sub-list for field type_name
+	133, // 125: access.v1.Resource.limited_links:type_name -> permissions.v1.Link
+	138, // 126: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 127: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	133, // 128: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	139, // 129: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	133, // 130: access.v1.ListLinksResponse.limited_links:type_name -> permissions.v1.Link
+	133, // 131: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	125, // 132: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	126, // 133: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	132, // 134: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	131, // 135: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	127, // 136: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	79,  // 137: access.v1.GetListFilterRequest.search_index:type_name -> access.v1.SearchIndex
+	128, // 138: access.v1.SearchIndex.fields:type_name -> access.v1.SearchIndex.FieldsEntry
+	81,  // 139: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
+	81,  // 140: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
+	1,   // 141: access.v1.Expression.operator:type_name -> access.v1.Operator
+	81,  // 142: access.v1.Expression.operands:type_name -> access.v1.Expression
+	82,  // 143: access.v1.Expression.columns:type_name -> access.v1.Column
+	2,   // 144: access.v1.Column.type:type_name -> access.v1.ColumnType
+	142, // 145: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	142, // 146: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	86,  // 147: access.v1.SplitPermissionResponse.counts:type_name -> access.v1.SplitCounts
+	143, // 148: access.v1.SplitPermissionResponse.permission:type_name -> permissions.v1.Permission
+	143, // 149: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	15,  // 150: access.v1.RequirementResult.sources:type_name -> access.v1.Source
+	16,  // 151: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
+	88,  // 152: access.v1.RequirementResult.alternatives:type_name -> access.v1.RequirementResult
+	60,  // 153: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
+	93,  // 154: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
+	138, // 155: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 156: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	89,  // 157: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
+	139, // 158: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	99,  // 159: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
+	129, // 160: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	133, // 161: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	130, // 162: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	3,   // 163: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
+	133, // 164: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	131, // 165: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	98,  // 166: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
+	98,  // 167: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
+	98,  // 168: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
+	138, // 169: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 170: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	108, // 171: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
+	139, // 172: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	100, // 173: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
+	144, // 174: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	131, // 175: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	111, // 176: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
+	138, // 177: access.v1.ListPeopleRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	131, // 178: access.v1.ListPeopleRequest.consistency:type_name -> permissions.v1.Consistency
+	116, // 179: access.v1.ListPeopleResponse.people:type_name -> access.v1.TenantPerson
+	139, // 180: access.v1.ListPeopleResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	117, // 181: access.v1.TenantPerson.access:type_name -> access.v1.TenantAccess
+	89,  // 182: access.v1.TenantPerson.stops:type_name -> access.v1.ResourceStop
+	137, // 183: access.v1.TenantAccess.until:type_name -> google.protobuf.Timestamp
+	4,   // 184: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 185: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 186: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	20,  // 187: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	114, // 188: access.v1.AccessService.ListPeople:input_type -> access.v1.ListPeopleRequest
+	23,  // 189: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	25,  // 190: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	27,  // 191: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	31,  // 192: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	33,  // 193: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	35,  // 194: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	38,  // 195: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	41,  // 196: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	43,  // 197: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	45,  // 198: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	47,  // 199: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	49,  // 200: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	51,  // 201: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	53,  // 202: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	56,  // 203: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	58,  // 204: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	61,  // 205: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	63,  // 206: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	65,  // 207: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	67,  // 208: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	69,  // 209: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	71,  // 210: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	73,  // 211: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	76,  // 212: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	78,  // 213: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	83,  // 214: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	112, // 215: access.v1.AccessService.ParseConditions:input_type -> access.v1.ParseConditionsRequest
+	84,  // 216: access.v1.AccessService.SplitPermission:input_type -> access.v1.SplitPermissionRequest
+	91,  // 217: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	94,  // 218: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	96,  // 219: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	102, // 220: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	104, // 221: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	106, // 222: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	109, // 223: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 224: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 225: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 226: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	21,  // 227: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	115, // 228: access.v1.AccessService.ListPeople:output_type -> access.v1.ListPeopleResponse
+	24,  // 229: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	26,  // 230: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	29,  // 231: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	32,  // 232: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	34,  // 233: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	36,  // 234: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	39,  // 235: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	42,  // 236: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	44,  // 237: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	46,  // 238: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	48,  // 239: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	50,  // 240: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	52,  // 241: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	54,  // 242: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	57,  // 243: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	59,  // 244: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	62,  // 245: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	64,  // 246: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	66,  // 247: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	68,  // 248: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	70,  // 249: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	72,  // 250: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	74,  // 251: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	77,  // 252: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	80,  // 253: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	87,  // 254: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	113, // 255: access.v1.AccessService.ParseConditions:output_type -> access.v1.ParseConditionsResponse
+	85,  // 256: access.v1.AccessService.SplitPermission:output_type -> access.v1.SplitPermissionResponse
+	92,  // 257: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	95,  // 258: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	97,  // 259: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	103, // 260: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	105, // 261: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	107, // 262: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	110, // 263: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	224, // [224:264] is the sub-list for method output_type
+	184, // [184:224] is the sub-list for method input_type
+	184, // [184:184] is the sub-list for extension type_name
+	184, // [184:184] is the sub-list for extension extendee
+	0,   // [0:184] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -12057,23 +12158,23 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[72].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[73].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[74].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[75].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[78].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[80].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[82].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[76].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[79].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[81].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[83].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[84].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[87].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[90].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[85].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[88].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[91].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[92].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[99].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[93].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[100].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[101].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[102].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[109].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[103].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[110].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[112].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[111].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[113].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: registry.Types,
@@ -12082,7 +12183,7 @@ func file_proto_access_v1_access_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   125,
+			NumMessages:   127,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -157,8 +157,9 @@ type AccessServiceClient interface {
 	// first page.
 	ListLinks(ctx context.Context, in *ListLinksRequest, opts ...grpc.CallOption) (*ListLinksResponse, error)
 	// GetListFilter returns a filter that selects the rows of your table on which a principal has a
-	// permission. It is an expression tree in terms of your columns, computed at one revision. The
-	// response can take about 20 MiB, so raise a gRPC client's limit on received messages.
+	// permission. It is an expression tree in terms of your columns, or JSON for a search index, computed
+	// at one revision. The response can take about 20 MiB, so raise a gRPC client's limit on received
+	// messages.
 	GetListFilter(ctx context.Context, in *GetListFilterRequest, opts ...grpc.CallOption) (*GetListFilterResponse, error)
 	// UpdatePermissionRules atomically adds and removes requirements of a permission, and marks it as
 	// reserved or not. A principal has a permission only if it also meets each requirement.
@@ -695,8 +696,9 @@ type AccessServiceServer interface {
 	// first page.
 	ListLinks(context.Context, *ListLinksRequest) (*ListLinksResponse, error)
 	// GetListFilter returns a filter that selects the rows of your table on which a principal has a
-	// permission. It is an expression tree in terms of your columns, computed at one revision. The
-	// response can take about 20 MiB, so raise a gRPC client's limit on received messages.
+	// permission. It is an expression tree in terms of your columns, or JSON for a search index, computed
+	// at one revision. The response can take about 20 MiB, so raise a gRPC client's limit on received
+	// messages.
 	GetListFilter(context.Context, *GetListFilterRequest) (*GetListFilterResponse, error)
 	// UpdatePermissionRules atomically adds and removes requirements of a permission, and marks it as
 	// reserved or not. A principal has a permission only if it also meets each requirement.
