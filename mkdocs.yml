@@ -56,6 +56,7 @@ nav:
           - guides/authzen.md
       - List:
           - guides/list-filtering.md
+          - guides/search.md
           - guides/access-queries.md
       - Test:
           - guides/testing.md
