@@ -5,10 +5,12 @@ import { invalid } from './errors.js';
 import { explainDecision, type ExplainedDecision, shadowDecision } from './explained-decision.js';
 import { parentsField } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
-import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions } from './options.js';
+import type { ListPageOptions } from './page-query.js';
+import type { SearchKey, SearchPageOptions, SearchResult } from './page-search.js';
 import { Coverage, type ReadPoint, type RelaySettings, RelayState, scopeOf } from './relay-state.js';
 import { AccessDeniedError, type Binder, byPermission, type RowCheckOptions } from './resource-type.js';
+import type { SearchFilter, SearchIndex } from './search-filter.js';
 import { callerKey, type CallerOptions, compare, isInShadow, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
 import { decisionOf, shadowTimeoutMs } from './shadow.js';
@@ -219,12 +221,36 @@ export class Authorizer {
     );
   }
 
+  /** Like `listFilter`, for a search index. To show results, use `listPage`, which verifies them. */
+  searchFilter<Row, P extends string>(
+    type: Type<Row, P> | TableDescription,
+    permission: Given<P>,
+    index: SearchIndex,
+    options: ListOptions<ListFilterOptions> = {},
+  ): Promise<SearchFilter> {
+    return this.#list(type, permission, (table, own) =>
+      this.#remit.searchFilter(this.#settings.subject, permission, table, index, { ...options, ...own }),
+    );
+  }
+
+  /** Returns the best hits of a search whose current rows are the tenant's and are allowed, like `Remit.listPage`. */
+  listPage<Row, P extends string, Hit, Key extends SearchKey, Loaded extends Row>(
+    type: Type<Row, P> | TableDescription,
+    permission: Given<P>,
+    options: ListOptions<SearchPageOptions<Hit, Key, Loaded>>,
+  ): Promise<SearchResult<Hit, Loaded>[]>;
   /** Returns the tenant's next rows that checks allow, like `Remit.listPage`. */
   listPage<Row, P extends string, Selected extends Row>(
     type: Type<Row, P> | TableDescription,
     permission: Given<P>,
     options: ListOptions<ListPageOptions<Selected>>,
-  ): Promise<Selected[]> {
+  ): Promise<Selected[]>;
+  listPage<Row, P extends string>(
+    type: Type<Row, P> | TableDescription,
+    permission: P,
+    // oxlint-disable-next-line typescript/no-explicit-any -- the client tells a query from a search
+    options: any,
+  ): Promise<unknown[]> {
     return this.#list(type, permission, (table, own) =>
       this.#remit.listPage(this.#settings.subject, permission, table, { ...options, ...own }),
     );

@@ -2,7 +2,7 @@ import { type Answer, field, isBoolean, isObjects, isString } from './answer.js'
 import { type Change, changeFields, type Grant, rejectMisplaced, removalFields, type Revocation } from './changes.js';
 import { dryRun, type DryRunOptions, type Effect } from './effect.js';
 import { invalid, numbered } from './errors.js';
-import { listFilter } from './filter-request.js';
+import { listFilter, searchFormat, treeFormat } from './filter-request.js';
 import {
   descriptionOf,
   type Link,
@@ -15,7 +15,7 @@ import {
   type StoredLink,
 } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
-import { type ListPageOptions, Pager } from './list-page.js';
+import { isSearch, Pager } from './list-page.js';
 import { ResourceList } from './list.js';
 import type {
   ExpectedOption,
@@ -27,6 +27,8 @@ import type {
   WhereOptions,
   WriteOptions,
 } from './options.js';
+import { type ListPageOptions, QuerySource } from './page-query.js';
+import { type SearchKey, type SearchPageOptions, type SearchResult, SearchSource } from './page-search.js';
 import { people, type PeopleOptions, type PeoplePage } from './people.js';
 import { getPages, type Listing, type Pages, postPages, recordsOf, stringsOf } from './pages.js';
 import { Queries } from './queries.js';
@@ -35,6 +37,7 @@ import { rawRequest, type RequestOptions } from './raw.js';
 import { inSteps, requireFinished } from './removals.js';
 import type { RulesUpdate } from './requirements.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
+import type { SearchFilter, SearchIndex } from './search-filter.js';
 import { callerKey, Session, sessionKey } from './session.js';
 import type { RemitOptions } from './settings.js';
 import { decisionOf, shadowTimeoutMs } from './shadow.js';
@@ -195,21 +198,54 @@ export class Remit extends Queries {
     table: TableDescription,
     options: ListFilterOptions = {},
   ): Promise<Required<ListFilter>> {
-    return listFilter(this.#session, { subject, permission, table }, options);
+    return listFilter(this.#session, { subject, permission, table }, treeFormat, options);
   }
 
+  /**
+   * Like `listFilter`, for a search index. An index lags behind the database, so the filter can select a document that
+   * has just moved. To show results, use `listPage`, which verifies them.
+   *
+   * @example (await remit.searchFilter(user, 'doc.read', docs, { store: 'qdrant' })).query
+   */
+  async searchFilter(
+    subject: Subject,
+    permission: string,
+    table: TableDescription,
+    index: SearchIndex,
+    options: ListFilterOptions = {},
+  ): Promise<SearchFilter> {
+    return listFilter(this.#session, { subject, permission, table }, searchFormat(index), options);
+  }
+
+  /**
+   * Returns the best hits of a search on whose current rows the subject has the permission. It filters in the store,
+   * verifies the hits, and fetches more until the page is full. A page with fewer than `size` results is the last.
+   */
+  listPage<Hit, Key extends SearchKey, Row>(
+    subject: Subject,
+    permission: string,
+    table: TableDescription,
+    options: SearchPageOptions<Hit, Key, Row>,
+  ): Promise<SearchResult<Hit, Row>[]>;
   /**
    * Returns the next rows on which the subject has the permission. A page with fewer than `size` rows is the last. It
    * costs about the same in a tenant of any size: the query gets a list filter if that is small, and otherwise the rows
    * are checked as they are read.
    */
-  async listPage<Row>(
+  listPage<Row>(
     subject: Subject,
     permission: string,
     table: TableDescription,
     options: ListPageOptions<Row>,
-  ): Promise<Row[]> {
-    return new Pager({ subject, permission, table }, options).fill(this.#session, this.checkMany.bind(this));
+  ): Promise<Row[]>;
+  async listPage<Hit, Key extends SearchKey, Row>(
+    subject: Subject,
+    permission: string,
+    table: TableDescription,
+    options: ListPageOptions<Row> | SearchPageOptions<Hit, Key, Row>,
+  ): Promise<Row[] | SearchResult<Hit, Row>[]> {
+    const pager = new Pager<Row>(this.#session, this.checkMany.bind(this), { subject, permission, table }, options);
+    return isSearch(options) ? pager.fillFrom(new SearchSource(options)) : pager.fillFrom(new QuerySource(options));
   }
 
   /**

@@ -39,7 +39,6 @@ export type {
   StoredLink,
 } from './links.js';
 export type { ColumnType, Comparison, Expression, FilterColumn, ListFilter, TableDescription } from './list-filter.js';
-export type { ListPageOptions } from './list-page.js';
 export { ResourceList } from './list.js';
 export type {
   CallOptions,
@@ -58,6 +57,8 @@ export type {
   WhoOptions,
   WriteOptions,
 } from './options.js';
+export type { ListPageOptions } from './page-query.js';
+export type { SearchKey, SearchPageOptions, SearchResult } from './page-search.js';
 export type { Listing } from './pages.js';
 export type { PeopleOptions, PeoplePage, Person, PersonAccess } from './people.js';
 export type { RequestOptions } from './raw.js';
@@ -73,6 +74,7 @@ export {
 export { resource } from './resource.js';
 export type { BoolColumn, DecimalColumn, IntColumn } from './row.js';
 export { type ScopedGroup, scopedName, type ScopedRole } from './scopes.js';
+export type { SearchFilter, SearchIndex } from './search-filter.js';
 export type { CacheOptions, RemitOptions } from './settings.js';
 export type { ResourceStart, ResourceStop, StopResult } from './stops.js';
 export { everyone, type Everyone, type Principal, type Subject, type Values } from './subject.js';

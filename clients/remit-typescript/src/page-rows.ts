@@ -52,7 +52,7 @@ export class RowBinder {
       const value = prefix + text + suffix;
       return [name, text === null || byteLength(value) > maxValueBytes ? null : value] as const;
     });
-    return { resource, parents, values: Object.fromEntries(values) };
+    return { resource, parents, values: Object.fromEntries(values), texts };
   }
 
   #part(text: string): Part {

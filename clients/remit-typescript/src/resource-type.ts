@@ -5,10 +5,12 @@ import { invalid, shareAcrossCopies } from './errors.js';
 import { explainDecision, type ExplainedDecision, shadowDecision } from './explained-decision.js';
 import type { Link, Parents } from './links.js';
 import type { ListFilter, TableDescription } from './list-filter.js';
-import type { ListPageOptions } from './list-page.js';
 import type { ExpectedOption, ListFilterOptions, ReadOptions, WhoOptions } from './options.js';
+import type { ListPageOptions } from './page-query.js';
+import type { SearchKey, SearchPageOptions, SearchResult } from './page-search.js';
 import { valid } from './resource.js';
 import { type Kind, parsePart, parsePath, randomId, RowReader, textOf } from './row.js';
+import type { SearchFilter, SearchIndex } from './search-filter.js';
 import { compare, isInShadow } from './session.js';
 import { decisionOf } from './shadow.js';
 import type { Subject } from './subject.js';
@@ -45,13 +47,30 @@ export interface ResourceType<Row, Permission extends string, Values> {
     permission: Permission,
     options?: TypedOptions<ListFilterOptions, Values>,
   ) => Promise<Required<ListFilter>>;
-  /** Returns the next rows that checks allow, like `Remit.listPage`. */
-  listPage: <Selected extends Row>(
+  /** Like `listFilter`, for a search index. To show results, use `listPage`, which verifies them. */
+  searchFilter: (
     remit: Remit,
     subject: Subject,
     permission: Permission,
-    options: TypedOptions<Omit<ListPageOptions<Selected>, 'columnsOf'>, Values>,
-  ) => Promise<Selected[]>;
+    index: SearchIndex,
+    options?: TypedOptions<ListFilterOptions, Values>,
+  ) => Promise<SearchFilter>;
+  listPage: {
+    /** Returns the best hits of a search whose current rows checks allow, like `Remit.listPage`. */
+    <Hit, Key extends SearchKey, Loaded extends Row>(
+      remit: Remit,
+      subject: Subject,
+      permission: Permission,
+      options: TypedOptions<Omit<SearchPageOptions<Hit, Key, Loaded>, 'columnsOf'>, Values>,
+    ): Promise<SearchResult<Hit, Loaded>[]>;
+    /** Returns the next rows that checks allow, like `Remit.listPage`. */
+    <Selected extends Row>(
+      remit: Remit,
+      subject: Subject,
+      permission: Permission,
+      options: TypedOptions<Omit<ListPageOptions<Selected>, 'columnsOf'>, Values>,
+    ): Promise<Selected[]>;
+  };
 }
 
 export interface RowCheckOptions extends ExpectedOption {
@@ -250,7 +269,11 @@ export function resourceType<Row, Permission extends string, Values extends obje
       return remit.listFilter(subject, declared(permission), table, { ...options, values: requestValues(options) });
     },
 
-    listPage: async (remit, subject, permission, options) =>
+    searchFilter: async (remit, subject, permission, index, options = {}) =>
+      remit.searchFilter(subject, declared(permission), table, index, { ...options, values: requestValues(options) }),
+
+    // oxlint-disable-next-line typescript/no-explicit-any -- the client tells a query from a search
+    listPage: async (remit: Remit, subject: Subject, permission: Permission, options: any): Promise<any[]> =>
       remit.listPage(subject, declared(permission), table, { ...options, values: requestValues(options) }),
   };
   return type;

@@ -7,6 +7,13 @@ import { answer, failure, question, scripted, type Sent, token, untyped } from '
 
 const docs = { resource: '/doc/{id}' };
 const page = { size: 1, query: () => [{ id: '1' }] };
+const search = {
+  index: { store: 'qdrant' },
+  size: 1,
+  find: () => ['1'],
+  key: String,
+  load: () => new Map([['1', { id: '1' }]]),
+} as const;
 const reads: Record<string, (remit: Remit, options: ReadOptions) => Promise<unknown>> = {
   check: (remit, options) => remit.check(...question, options),
   comparison: (remit, options) => remit.check(...question, { ...options, expected: true }),
@@ -15,6 +22,7 @@ const reads: Record<string, (remit: Remit, options: ReadOptions) => Promise<unkn
   'filter with parents': (remit, options) => remit.filter('anna', 'read', ['/a'], { ...options, parents: () => [] }),
   where: (remit, options) => remit.where('anna', 'read', options),
   listPage: (remit, options) => remit.listPage('anna', 'read', docs, { ...options, ...page }),
+  'listPage with a search': (remit, options) => remit.listPage('anna', 'read', docs, { ...options, ...search }),
   who: (remit, options) => remit.who('/a', 'read', options),
   request: (remit, options) => remit.request('GET', '/access-service/v1/holders', {}, options),
 };
@@ -23,7 +31,7 @@ const reads: Record<string, (remit: Remit, options: ReadOptions) => Promise<unkn
 function respond({ body, headers }: Sent): Response {
   if ([body.token, headers.get('remit-token')].includes(token(9))) return failure(9, 'REVISION_TOKEN_EXPIRED');
   const lists = { resource_uris: [], closed_resources: [], holders: [], unresolved_groups: [] };
-  const decisions = { passed: true, results: [{ allowed: true }], filter: { operator: 'ALWAYS' } };
+  const decisions = { passed: true, results: [{ allowed: true }], filter: { operator: 'ALWAYS' }, search_filter: '{}' };
   return answer({ pagination: { next_cursor: body.pagination?.cursor ? '' : '2' }, ...lists, ...decisions });
 }
 
