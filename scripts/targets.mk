@@ -148,6 +148,9 @@ DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3
 test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,1h) -run '$(RUN)' .
 
+test-search: build ## test filters and the search guide in OpenSearch, Qdrant's engine and pgvector (needs micromamba, Python, Node.js and libsqlite3-dev; RUN=TestSearchGuide)
+	scripts/tests/databases/with-search env $(DATABASES) -vet=off -timeout 1h -run '$(or $(RUN),^TestSearch)' .
+
 # It leaves out only the tests of list filters, so that a new test of the mapping runs whatever its name. Both versions run even if one fails.
 test-sync-versions: build ## test the mapping on the oldest and newest PostgreSQL (needs pgbouncer, libsqlite3-dev and micromamba; VERSIONS=18 RUN=TestDeploy)
 	status=0; for version in $(or $(VERSIONS),13 18); do \

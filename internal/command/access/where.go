@@ -43,6 +43,7 @@ supplies a link that remit does not store.` + listFilterText,
   remit where --everyone
   remit where user:7 issue.read --type issue --sql postgres
   remit where user:7 issue.read --type issue --below /ws/1 --fixed team_id=3
+  remit where user:7 issue.read --type issue --below /ws/1 --store qdrant --field id=metadata.issue_id
   remit where usr_123 document.read --resource '/doc/{id:int}' --parent '/folder/{folder_id:int}' --sql postgres`,
 		Args: asked.args(cli.LastOptional, "PERMISSION"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
@@ -72,6 +73,7 @@ supplies a link that remit does not store.` + listFilterText,
 					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.Groups, Values: asked.Values,
 					Permission: permission, Below: string(below), Consistency: list.Consistency, Token: list.Token,
 					ResourceTemplate: table.resource, ParentTemplates: asked.Parents, ValueTemplates: table.columns, FixedColumns: table.fixed.Values,
+					SearchIndex: table.searchIndex(cmd),
 				})
 				if err != nil {
 					return err

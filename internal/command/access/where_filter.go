@@ -26,7 +26,8 @@ With --resource, it prints a filter that selects the rows of your table on which
 PERMISSION. --resource, --parent and --column are then templates, in which {column} or {column:type}
 stands for a column's value. The types are text (the default), escaped, int, uuid, bool, decimal and
 path. Declare int and uuid columns, so that PostgreSQL can use their indexes. The filter is an
-expression tree or, with --sql, a condition followed by its parameters.
+expression tree or, with --sql, a condition followed by its parameters. With --store, it is JSON for
+OpenSearch or Qdrant, in which --field gives a column the name that it has in the index.
 
 --type takes these templates from a resource type. A --value replaces the column of that value.
 
@@ -38,16 +39,22 @@ type listFilter struct {
 	typeName string
 	resource string
 	columns  checkflags.Values
-	fixed    fixedColumns
+	fixed    columnValues
 	dialect  sqlDialect
+	store    string
+	fields   columnValues
 }
 
 func (f *listFilter) addFlags(cmd *cobra.Command, links *checkflags.Parents) {
 	cmd.Flags().StringVar(&f.resource, "resource", "", "print a filter for a table whose rows have this resource `template`, such as '/doc/{id:int}'")
 	cmd.Flags().StringVar(&f.typeName, "type", "", "print a filter for the table of the resource type with this `name`")
 	cmd.Flags().Var(valueTemplates{&f.columns}, "column", "condition `value` that comes from the row, such as 'author=user:{author_id}'; can be repeated")
+	f.fixed.syntax = "COLUMN=VALUE, such as folder_id=3"
 	cmd.Flags().Var(&f.fixed, "fixed", "select only the rows in which a `column` has a value, such as folder_id=3; can be repeated")
 	cmd.Flags().Var(&f.dialect, "sql", "print the filter in this SQL `dialect`: postgres, mysql or sqlite")
+	cmd.Flags().StringVar(&f.store, "store", "", "print the filter as JSON for this `store`: opensearch or qdrant")
+	f.fields.syntax = "COLUMN=FIELD, such as id=metadata.page_id"
+	cmd.Flags().Var(&f.fields, "field", "`name` of a column in the index of --store, such as id=metadata.page_id; can be repeated")
 	parent := cmd.Flag("parent")
 	parent.Value = parentTemplates{links}
 	parent.Usage = "`link` for this request only, as CHILD=PARENT, or with --resource as [CHILD=]TEMPLATE; can be repeated"
@@ -60,8 +67,12 @@ func (f *listFilter) isWanted(cmd *cobra.Command, permission string) (bool, erro
 		flag = "--type"
 	}
 	switch {
-	case !isSet("type") && !isSet("resource") && !isSet("column") && !isSet("fixed") && !isSet("sql"):
+	case !slices.ContainsFunc([]string{"type", "resource", "column", "fixed", "sql", "store", "field"}, isSet):
 		return false, nil
+	case isSet("store") && isSet("sql"):
+		return false, cli.Usagef("--store cannot be combined with --sql: choose one form of the filter")
+	case isSet("field") && !isSet("store"):
+		return false, cli.Usagef("--field requires --store, such as --store qdrant")
 	case isSet("type") && (isSet("resource") || isSet("column")):
 		return false, cli.Usagef("--type cannot be combined with --resource or --column: it supplies their templates")
 	case isSet("type") && f.typeName == "":
@@ -117,7 +128,21 @@ func (f *listFilter) warn(cmd *cobra.Command, constants checkflags.Values) {
 	}
 }
 
+// searchIndex returns nil without --store.
+func (f *listFilter) searchIndex(cmd *cobra.Command) *accessv1.SearchIndex {
+	if !cmd.Flags().Changed("store") {
+		return nil
+	}
+	return &accessv1.SearchIndex{Store: f.store, Fields: f.fields.Values}
+}
+
 func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *accessv1.GetListFilterResponse) error {
+	if f.searchIndex(cmd) != nil {
+		if response.SearchFilter == nil {
+			return api.ErrOlderNode
+		}
+		return c.Print(cmd, response, func() error { return cli.WriteLines(cmd, []string{response.GetSearchFilter()}) })
+	}
 	if len(f.fixed.Values) > 0 && response.GetCandidates() == nil { // the node has ignored --fixed, so the filter selects too many rows
 		return api.ErrOlderNode
 	}
@@ -208,12 +233,15 @@ func (v valueTemplates) Set(text string) error {
 	return v.Values.Set(text)
 }
 
-// fixedColumns is the value of --fixed.
-type fixedColumns struct{ checkflags.Values }
+// columnValues is the value of --fixed or --field.
+type columnValues struct {
+	checkflags.Values
+	syntax string
+}
 
-func (f *fixedColumns) Set(text string) error {
+func (f *columnValues) Set(text string) error {
 	if name, _, found := strings.Cut(text, "="); !found || !fsm.IsValueName(name) {
-		return errors.New("expected COLUMN=VALUE, such as folder_id=3")
+		return errors.New("expected " + f.syntax)
 	}
 	return f.Values.Set(text)
 }

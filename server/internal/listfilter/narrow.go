@@ -48,7 +48,7 @@ func (t *Table) fixColumns(req *accessv1.GetListFilterRequest) error {
 		c, value, why := t.columns[name], req.FixedColumns[name], ""
 		switch {
 		case c == nil:
-			why = "no template has this column: fix one of " + strings.Join(slices.Sorted(maps.Keys(t.columns)), ", ") + ", or compare it in your own query"
+			why = "no template has this column: fix one of " + strings.Join(t.Columns(), ", ") + ", or compare it in your own query"
 		case c.kind == fsm.ColumnPath || c.kind == fsm.ColumnDecimal:
 			why = fmt.Sprintf("a %s column cannot be fixed: compare it in your own query, or narrow a path with below", c.kind)
 		case len(value) > fsm.MaxValueBytes:

@@ -65,6 +65,9 @@ func (t *Table) Subtrees() []string {
 	return convert.All(t.templates, func(template *template) string { return template.subtree("/") })
 }
 
+// Columns returns the names of the templates' columns, in order.
+func (t *Table) Columns() []string { return slices.Sorted(maps.Keys(t.columns)) }
+
 // CheckTypes returns what does not fit a schema in any row, given the constant values. A path column can fit anything.
 func (t *Table) CheckTypes(s *fsm.Schema, values map[string]string) *fsm.TypeError {
 	if s == nil {

@@ -16,6 +16,9 @@ var (
 	FilterTooExpensive = reason.New(codes.ResourceExhausted, "READ_TOO_EXPENSIVE", "the filter would take too long to compute: "+smallerFilter)
 	FixedColumnWrong   = reason.New(codes.InvalidArgument, "INVALID_FIXED_COLUMN", "cannot fix the column %q to %q: %s", "column", "value", "problem")
 	MaxValuesWrong     = reason.New(codes.InvalidArgument, "INVALID_MAX_VALUES", "invalid max_values %s: expected a positive number, or 0 for no cap", "value")
+
+	SearchIndexWrong    = reason.New(codes.InvalidArgument, "INVALID_SEARCH_INDEX", "invalid search index: %s", "problem")
+	FilterInexpressible = reason.New(codes.FailedPrecondition, "FILTER_NOT_EXPRESSIBLE", "%s cannot express this filter exactly: %s", "store", "problem")
 )
 
 const smallerFilter = "it names each resource on which the principal has a grant, or inherits one through links. " +

@@ -11,9 +11,11 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/listfilter"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/searchfilter"
 )
 
 // Recording uses adds about half to the time that a filter takes per grant. So one with more than manyUses records them once a minute.
@@ -36,6 +38,13 @@ func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilter
 	table, err := listfilter.ParseTable(req)
 	if err != nil {
 		return nil, err
+	}
+	var searchIndex *searchfilter.Index
+	if req.SearchIndex != nil {
+		searchIndex, err = searchfilter.ParseIndex(req.SearchIndex, table.Columns())
+		if err != nil {
+			return nil, err
+		}
 	}
 	if err := s.TypeErrors.Note(v.Project, c.Name(), table.CheckTypes(v.Project.Schema(), who.Values)); err != nil {
 		return nil, err
@@ -66,7 +75,34 @@ func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilter
 	if req.MaxValues > 0 || len(req.FixedColumns) > 0 {
 		response.Candidates = table.Candidates()
 	}
+	if searchIndex != nil {
+		if err := renderForSearch(response, searchIndex, req.MaxValues > 0); err != nil {
+			return nil, err
+		}
+	}
 	return response, nil
+}
+
+// renderForSearch replaces a response's trees with JSON. A filter that is too large selects nothing, because a client that overlooks
+// too_large would pass a missing one on, and the store would search without a filter.
+func renderForSearch(response *accessv1.GetListFilterResponse, index *searchfilter.Index, acceptsCandidates bool) error {
+	filter, candidates := response.Filter, response.Candidates
+	response.Filter, response.Candidates = nil, nil
+	if !response.TooLarge {
+		rendered, err := index.Render(filter)
+		response.TooLarge = acceptsCandidates && reason.Of(err) == "FILTER_TOO_LARGE"
+		if !response.TooLarge {
+			response.SearchFilter = &rendered
+			return err
+		}
+	}
+	nothing, err := index.Nothing()
+	if err != nil {
+		return err
+	}
+	rendered, err := index.Render(candidates)
+	response.SearchFilter, response.SearchCandidates = &nothing, &rendered
+	return err
 }
 
 // describeFilter is the same for requests that differ only in the state that they read. The actor can come from the key.
