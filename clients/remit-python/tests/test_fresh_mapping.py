@@ -6,10 +6,20 @@ from unittest.mock import patch
 import httpx
 import pytest
 
-from remit_client import NO_MAPPING, Authorizer, FailedPreconditionError, Question, Remit, TableDescription
+from remit_client import (
+    NO_MAPPING,
+    Authorizer,
+    FailedPreconditionError,
+    Question,
+    Remit,
+    Search,
+    SearchIndex,
+    TableDescription,
+)
 from world import World, error, token
 
 DOCS = TableDescription("/doc/{id}")
+SEARCH = Search(SearchIndex("qdrant"), find=lambda *_: ["1"], key=str, load=lambda _: {"1": {"id": "1"}})
 READS = {
     "check": lambda remit, **options: remit.check("anna", "read", "/a", **options),
     "comparison": lambda remit, **options: remit.check("anna", "read", "/a", expected=True, **options),
@@ -18,6 +28,8 @@ READS = {
     "filter with parents": lambda remit, **options: remit.filter("anna", "read", ["/a"], parents=no_parents, **options),
     "where": lambda remit, **options: remit.where("anna", "read", **options),
     "list_page": lambda remit, **options: remit.list_page("anna", "read", DOCS, one_row, size=1, **options),
+    "search_filter": lambda remit, **options: remit.search_filter("anna", "read", DOCS, SEARCH.index, **options),
+    "search": lambda remit, **options: remit.list_page("anna", "read", DOCS, SEARCH, size=1, **options),
     "who": lambda remit, **options: remit.who("/a", "read", **options),
     "request": lambda remit, **options: remit.request("GET", "/access-service/v1/holders", **options),
 }
@@ -42,6 +54,7 @@ def client_of(sent, **options):
         pagination = {"next_cursor": "" if "cursor" in fields.get("pagination", {}) else "2"}
         lists = {"resource_uris": [], "closed_resources": [], "holders": [], "unresolved_groups": []}
         decisions = {"passed": True, "results": [{"allowed": True}], "filter": {"operator": "ALWAYS"}}
+        decisions["search_filter"] = "{}"
         return httpx.Response(200, json={"token": token(1), "pagination": pagination, **lists, **decisions})
 
     return Remit("http://127.0.0.1", key="secret", transport=httpx.MockTransport(respond), **options)

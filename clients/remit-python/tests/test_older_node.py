@@ -4,7 +4,15 @@ from collections.abc import Callable
 
 import pytest
 
-from remit_client import Question, RemitError, StopOnResource, TableDescription, UnimplementedError, _queries
+from remit_client import (
+    Question,
+    RemitError,
+    SearchIndex,
+    StopOnResource,
+    TableDescription,
+    UnimplementedError,
+    _queries,
+)
 from remit_client._core import Core
 from remit_client._http import Reply
 from remit_client._list_filter import FilterRequest
@@ -12,6 +20,7 @@ from remit_client._steps import Steps
 from world import World, error, ok
 
 TABLE = TableDescription("/doc/{id:int}")
+SEARCH = FilterRequest("anna", "read", TABLE), SearchIndex("qdrant")
 UNKNOWN_FIELD = error(3, "INVALID_BODY", message='unknown field "new": the valid fields are old', field="new")
 
 
@@ -24,6 +33,10 @@ UNKNOWN_FIELD = error(3, "INVALID_BODY", message='unknown field "new": the valid
         (UNKNOWN_FIELD, lambda core: core.check(Question("anna", "read", "/a", parents="/b"), None, False, None)),
         (UNKNOWN_FIELD, lambda core: core.where("anna", "read", "/", None, None, False, None)),
         (UNKNOWN_FIELD, lambda core: core.list_filter(FilterRequest("anna", "read", TABLE, max_values=5))),
+        (UNKNOWN_FIELD, lambda core: core.search_filter(*SEARCH)),
+        (ok(filter={"operator": "ALWAYS"}), lambda core: core.search_filter(*SEARCH)),
+        (ok(search_filter=""), lambda core: core.search_filter(*SEARCH)),
+        (ok(search_filter="{}", too_large=True), lambda core: core.search_filter_or_candidates(*SEARCH)),
         (UNKNOWN_FIELD, lambda core: _queries.who(core, "/a")),
         (UNKNOWN_FIELD, lambda core: core.remove_resource("/a", {}, remove_stops=True)),
         (ok(holders=[], pagination={}), lambda core: _queries.resource_grants(core, "/a")),

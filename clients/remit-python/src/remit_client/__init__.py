@@ -94,6 +94,7 @@ from ._records import (
 )
 from ._resources import resource
 from ._scopes import ScopedGroup, ScopedRole, scoped_name
+from ._search import Search, SearchFilter, SearchIndex, SearchResult
 from ._stops import RemainingAccess, ResourceStop, StopResult
 from ._tenant_history import AsyncTenantWatch, TenantBatch, TenantEvent, TenantHistoryPage, TenantWatch
 from ._watch import AsyncWatch, Event, EventChange, Watch
@@ -189,6 +190,10 @@ __all__ = [
     "RulesWarning",
     "ScopedGroup",
     "ScopedRole",
+    "Search",
+    "SearchFilter",
+    "SearchIndex",
+    "SearchResult",
     "SetDisplayName",
     "SetPrincipalName",
     "SetRoleConditions",

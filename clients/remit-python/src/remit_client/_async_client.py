@@ -33,12 +33,14 @@ from ._core import Core
 from ._freshness import StaleLog
 from ._links import NO_LIMIT, Link, NoLimit, Parents, PreviousLink, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
-from ._list_page import AsyncPageQuery, ColumnsOf, Pager
+from ._list_page import AsyncPageQuery, ColumnsOf
 from ._mapping_source import Follower, IgnoredMappingLog
 from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
 from ._questions import NOT_GIVEN, Everyone, Question, Values, Who, decision_of
 from ._records import PrincipalDescription
+from ._search import Search, SearchFilter, SearchIndex, SearchResult
+from ._search_page import fill_page
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._shadow import SHADOW_TIMEOUT, Shadow
 from ._steps import Steps
@@ -50,6 +52,7 @@ from ._where import Where
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
+H = TypeVar("H")
 P = ParamSpec("P")
 T = TypeVar("T")
 
@@ -218,6 +221,32 @@ class AsyncRemit:
         )
         return await self._run(self._core.list_filter(request))
 
+    async def search_filter(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        index: SearchIndex,
+        *,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        fresh_mapping: str | None = None,
+        timeout: float | None = None,
+    ) -> SearchFilter:
+        """Like `list_filter`, for a search index. A stale index can return hits that are not allowed any more.
+
+        `list_page` with a `Search` verifies the hits against the current rows.
+        """
+        request = FilterRequest(
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
+        )
+        return await self._run(self._core.search_filter(request, index))
+
+    @overload
     async def list_page(
         self,
         subject: Who,
@@ -236,12 +265,54 @@ class AsyncRemit:
         consistent: bool = False,
         fresh_mapping: str | None = None,
         timeout: float | None = None,
-    ) -> list[T]:
+    ) -> list[T]: ...
+
+    @overload
+    async def list_page(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        query: Search[H, T],
+        *,
+        size: int,
+        offset: int = 0,
+        columns_of: ColumnsOf[T] | None = None,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        fresh_mapping: str | None = None,
+        timeout: float | None = None,
+    ) -> list[SearchResult[H, T]]: ...
+
+    async def list_page(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        query: AsyncPageQuery[T] | Search[Any, T],
+        *,
+        size: int,
+        after: T | None = None,
+        offset: int = 0,
+        columns_of: ColumnsOf[T] | None = None,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        fresh_mapping: str | None = None,
+        timeout: float | None = None,
+    ) -> list[Any]:
         """Return the next rows on which a subject has a permission. A page with fewer than `size` rows is the last."""
         request = FilterRequest(
             subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
         )
-        return await self._run(Pager(self._core, request, query, size, after, columns_of).fill())
+        return await self._run(fill_page(self._core, request, query, size, after, offset, columns_of))
 
     async def where(
         self,

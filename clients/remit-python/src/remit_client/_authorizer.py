@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any, TypeVar, overload
 
 from ._attempts import encode
 from ._caller import Caller
@@ -33,9 +33,11 @@ from ._mapping_source import (
 from ._orm import model_table
 from ._questions import NOT_GIVEN, Question, Values, Who, as_names, decision_of
 from ._records import Explanation
+from ._search import Search, SearchFilter, SearchIndex, SearchResult
 from ._shadow import SHADOW_TIMEOUT
 from .typed import AccessDeniedError, Permissions, ResourceType
 
+H = TypeVar("H")
 R = TypeVar("R")
 S = TypeVar("S")
 P = TypeVar("P", bound=str)
@@ -204,6 +206,22 @@ class Authorizer:
         allowed = self.list_filter(kind, permission, fixed=fixed)
         return table.where(allowed)
 
+    def search_filter(
+        self,
+        kind: ResourceType[Any, P, Any] | TableDescription,
+        permission: P,
+        index: SearchIndex,
+        *,
+        fixed: Fixed | None = None,
+    ) -> SearchFilter:
+        """Like `list_filter`, for a search index. Only `list_page` with a `Search` hides the hits of a stale one."""
+        with self._caller.calling():
+            table, options = self._begin_list(kind, permission)
+            found = self._client.search_filter(self._subject, permission, table, index, fixed=fixed, **options)
+            self._review_response(options["token"])
+        return found
+
+    @overload
     def list_page(
         self,
         kind: ResourceType[Any, P, Any] | TableDescription,
@@ -213,13 +231,36 @@ class Authorizer:
         size: int,
         after: S | None = None,
         fixed: Fixed | None = None,
-    ) -> list[S]:
+    ) -> list[S]: ...
+
+    @overload
+    def list_page(
+        self,
+        kind: ResourceType[Any, P, Any] | TableDescription,
+        permission: P,
+        query: Search[H, S],
+        *,
+        size: int,
+        offset: int = 0,
+        fixed: Fixed | None = None,
+    ) -> list[SearchResult[H, S]]: ...
+
+    def list_page(
+        self,
+        kind: ResourceType[Any, P, Any] | TableDescription,
+        permission: P,
+        query: PageQuery[S] | Search[Any, S],
+        *,
+        size: int,
+        after: S | None = None,
+        offset: int = 0,
+        fixed: Fixed | None = None,
+    ) -> list[Any]:
         """Return the tenant's next rows that checks allow, like `Remit.list_page`."""
         with self._caller.calling():
             table, options = self._begin_list(kind, permission)
-            rows = self._client.list_page(
-                self._subject, permission, table, query, size=size, after=after, fixed=fixed, **options
-            )
+            options |= {"size": size, "after": after, "offset": offset, "fixed": fixed}
+            rows: list[Any] = self._client.list_page(self._subject, permission, table, query, **options)
             self._review_response(options["token"])
         return rows
 

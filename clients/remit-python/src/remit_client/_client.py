@@ -31,12 +31,14 @@ from ._core import Core
 from ._freshness import StaleLog
 from ._links import NO_LIMIT, Link, NoLimit, Parents, PreviousLink, ResourceDescription
 from ._list_filter import FilterRequest, Fixed, ListFilter, TableDescription
-from ._list_page import ColumnsOf, PageQuery, Pager
+from ._list_page import ColumnsOf, PageQuery
 from ._mapping_source import Follower, IgnoredMappingLog
 from ._options import ReadOptions, WriteOptions
 from ._process import PerProcess
 from ._questions import NOT_GIVEN, Everyone, Question, Values, Who, decision_of
 from ._records import PrincipalDescription
+from ._search import Search, SearchFilter, SearchIndex, SearchResult
+from ._search_page import fill_page
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._shadow import SHADOW_TIMEOUT, Shadow
 from ._steps import Steps
@@ -49,6 +51,7 @@ from ._where import Where
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
+H = TypeVar("H")
 P = ParamSpec("P")
 T = TypeVar("T")
 
@@ -255,6 +258,32 @@ class Remit:
         )
         return self._run(self._core.list_filter(request))
 
+    def search_filter(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        index: SearchIndex,
+        *,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        fresh_mapping: str | None = None,
+        timeout: float | None = None,
+    ) -> SearchFilter:
+        """Like `list_filter`, for a search index. A stale index can return hits that are not allowed any more.
+
+        `list_page` with a `Search` verifies the hits against the current rows.
+        """
+        request = FilterRequest(
+            subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
+        )
+        return self._run(self._core.search_filter(request, index))
+
+    @overload
     def list_page(
         self,
         subject: Who,
@@ -273,7 +302,49 @@ class Remit:
         consistent: bool = False,
         fresh_mapping: str | None = None,
         timeout: float | None = None,
-    ) -> list[T]:
+    ) -> list[T]: ...
+
+    @overload
+    def list_page(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        query: Search[H, T],
+        *,
+        size: int,
+        offset: int = 0,
+        columns_of: ColumnsOf[T] | None = None,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        fresh_mapping: str | None = None,
+        timeout: float | None = None,
+    ) -> list[SearchResult[H, T]]: ...
+
+    def list_page(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        query: PageQuery[T] | Search[Any, T],
+        *,
+        size: int,
+        after: T | None = None,
+        offset: int = 0,
+        columns_of: ColumnsOf[T] | None = None,
+        below: str = "/",
+        values: Values | None = None,
+        fixed: Fixed | None = None,
+        max_values: int | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        fresh_mapping: str | None = None,
+        timeout: float | None = None,
+    ) -> list[Any]:
         """Return the next rows on which a subject has a permission. A page with fewer than `size` rows is the last.
 
         It costs about the same in a tenant of any size: the query gets a list filter if that is small, and otherwise
@@ -282,8 +353,10 @@ class Remit:
         Args:
             query: Takes a filter, a row or None, and a limit. It returns up to that many rows that match the filter and
                 follow the row, in an order without ties. It can be called several times, and its filter can select
-                rows that are not allowed, so it must only return the rows.
+                rows that are not allowed, so it must only return the rows. With a `Search` instead, the page has a
+                `SearchResult` for each hit whose current row is allowed.
             after: The last row of the previous page. Only `query` reads it.
+            offset: For a `Search`, the number of allowed hits to skip. With `size`, it is at most 10,000.
             columns_of: Returns a row's columns by their names in the templates, unless the row has them as attributes
                 or keys.
             max_values: Limits the filters that `query` gets.
@@ -292,7 +365,7 @@ class Remit:
         request = FilterRequest(
             subject, permission, table, below, values, fixed, max_values, token, consistent, timeout, fresh_mapping
         )
-        return self._run(Pager(self._core, request, query, size, after, columns_of).fill())
+        return self._run(fill_page(self._core, request, query, size, after, offset, columns_of))
 
     def where(
         self,

@@ -36,6 +36,7 @@ from ._options import ReadOptions, WriteOptions, reject_unknown, valid_fresh_map
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
 from ._records import PrincipalDescription, links_in
+from ._search import SearchFilter, SearchIndex, index_field
 from ._settings import Settings, valid_timeout
 from ._steps import Follow, Sleep, Steps
 from ._stops import StopResult, stop_result_in
@@ -205,21 +206,39 @@ class Core:
     def list_filter(self, request: FilterRequest) -> Steps[ListFilter]:
         found, is_candidates = yield from self.filter_or_candidates(request)
         if is_candidates:
-            limit = str(request.max_values)
-            message = f"the list filter is too large for the cap of {limit} values: fix a column, or use list_page"
-            raise ResourceExhaustedError("FILTER_TOO_LARGE", message, {"limit": limit, "unit": "values"})
+            raise _filter_too_large(request)
+        return found
+
+    def search_filter(self, request: FilterRequest, index: SearchIndex) -> Steps[SearchFilter]:
+        found, is_candidates = yield from self.search_filter_or_candidates(request, index)
+        if is_candidates:
+            raise _filter_too_large(request)
         return found
 
     def filter_or_candidates(self, request: FilterRequest) -> Steps[tuple[ListFilter, bool]]:
         """Return the candidates and True in place of a filter that is too large. Not all of them are allowed."""
-        freshness = self._freshness(request.token, request.consistent, request.fresh_mapping)
-        deadline = self.deadline(request.timeout)
-        message = yield from self._read(LIST_FILTER, request.fields(), freshness, deadline)
-        is_candidates = message.get("too_large") is True
+        message, is_candidates = yield from self._read_filter(request, {})
         tree = node_in(field(message, "candidates" if is_candidates else "filter", dict))
         if request.fixed and not message.get("candidates"):  # the node ignored them, and would allow other rows
             raise older_node()
         return ListFilter(request.table, tree, str(token_in(message))), is_candidates
+
+    def search_filter_or_candidates(
+        self, request: FilterRequest, index: SearchIndex
+    ) -> Steps[tuple[SearchFilter, bool]]:
+        """Like `filter_or_candidates`, rendered for an index."""
+        message, is_candidates = yield from self._read_filter(request, index_field(index))
+        name = "search_candidates" if is_candidates else "search_filter"
+        if not message.get("search_filter") or not message.get(name):  # to a store, no filter means all documents
+            raise older_node()
+        return SearchFilter(field(message, name, str), str(token_in(message))), is_candidates
+
+    def _read_filter(self, request: FilterRequest, more_fields: Json) -> Steps[tuple[Json, bool]]:
+        """Return the response, and whether the filter is too large."""
+        freshness = self._freshness(request.token, request.consistent, request.fresh_mapping)
+        deadline = self.deadline(request.timeout)
+        message = yield from self._read(LIST_FILTER, request.fields() | more_fields, freshness, deadline)
+        return message, message.get("too_large") is True
 
     def describe_resources(
         self,
@@ -466,6 +485,12 @@ class Core:
             if not field(result, "more", bool):
                 return field(message, "token", str)
             request_id = str(uuid.uuid5(uuid.UUID(request_id), "next"))
+
+
+def _filter_too_large(request: FilterRequest) -> ResourceExhaustedError:
+    limit = str(request.max_values)
+    message = f"the list filter is too large for the cap of {limit} values: fix a column, or use list_page"
+    return ResourceExhaustedError("FILTER_TOO_LARGE", message, {"limit": limit, "unit": "values"})
 
 
 def _is_unknown_to_node(error: RemitError, call: Call) -> bool:

@@ -108,10 +108,13 @@ class FilterRequest:
         # To a node, an empty `below` would mean all tenants.
         fields: Json = {"permission": self.permission, "below": parse(self.below or "")}
         if self.fixed:
-            fields["fixed_columns"] = {name: _fixed_text(name, value) for name, value in self.fixed.items()}
+            fields["fixed_columns"] = self.fixed_texts()
         if self.max_values:
             fields["max_values"] = min(self.max_values, NO_CAP)
         return fields | subject_fields(self.subject, self.values) | table_fields(self.table)
+
+    def fixed_texts(self) -> dict[str, str]:
+        return {name: _fixed_text(name, value) for name, value in (self.fixed or {}).items()}
 
 
 def _fixed_text(column: str, value: object) -> str:

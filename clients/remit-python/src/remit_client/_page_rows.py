@@ -48,6 +48,10 @@ class RowBinder:
         }
         return resource, parents, {name: v for name, v in values.items() if len(v.encode()) <= MAX_VALUE_BYTES}
 
+    def has_values(self, row: object, texts: Mapping[str, str]) -> bool:
+        """Return whether columns of the templates have these values, which are written as in a filter."""
+        return all(_text(row, name, self._kinds.get(name) or "text") == text for name, text in texts.items())
+
     def _part(self, text: str) -> Part:
         if not (found := _PART.fullmatch(text)):
             raise InvalidArgumentError("INVALID_TEMPLATE", f"invalid template {text!r}: upgrade remit-client")

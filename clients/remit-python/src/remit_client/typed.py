@@ -10,7 +10,7 @@ from enum import Enum
 from functools import partial
 from ipaddress import IPv4Address, IPv6Address
 from itertools import compress
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, overload
 from uuid import UUID
 
 from ._async_client import AsyncRemit
@@ -25,6 +25,7 @@ from ._questions import NOT_GIVEN, Question, Who, decision_of
 from ._records import Holders
 from ._resources import parse
 from ._rows import RowReader, UnsavedRow, parse_part, parse_path, text_of
+from ._search import Search, SearchFilter, SearchIndex, SearchResult
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -41,6 +42,7 @@ Ip: TypeAlias = IPv4Address | IPv6Address | str
 
 T = TypeVar("T", covariant=True)
 R = TypeVar("R", contravariant=True)
+H = TypeVar("H")
 S = TypeVar("S")
 P = TypeVar("P", bound=str)
 V = TypeVar("V", bound=Mapping[str, object])
@@ -251,6 +253,21 @@ class ResourceType(Generic[R, P, V]):
         client, permission, texts = _only(Remit, client), self._declared(permission), self._request_values(values)
         return client.list_filter(subject, permission, self.table, values=texts, **options)
 
+    def search_filter(
+        self,
+        client: Remit,
+        subject: Who,
+        permission: P,
+        index: SearchIndex,
+        *,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> SearchFilter:
+        """Like `list_filter`, for a search index. Only `list_page` with a `Search` hides the hits of a stale one."""
+        client, permission, texts = _only(Remit, client), self._declared(permission), self._request_values(values)
+        return client.search_filter(subject, permission, self.table, index, values=texts, **options)
+
+    @overload
     def list_page(
         self,
         client: Remit,
@@ -262,10 +279,39 @@ class ResourceType(Generic[R, P, V]):
         after: S | None = None,
         values: V | None = None,
         **options: Unpack[ListOptions],
-    ) -> list[S]:
+    ) -> list[S]: ...
+
+    @overload
+    def list_page(
+        self,
+        client: Remit,
+        subject: Who,
+        permission: P,
+        query: Search[H, S],
+        *,
+        size: int,
+        offset: int = 0,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> list[SearchResult[H, S]]: ...
+
+    def list_page(
+        self,
+        client: Remit,
+        subject: Who,
+        permission: P,
+        query: PageQuery[S] | Search[Any, S],
+        *,
+        size: int,
+        after: S | None = None,
+        offset: int = 0,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> list[Any]:
         """Return the next rows that checks allow, like `Remit.list_page`."""
         client, permission, texts = _only(Remit, client), self._declared(permission), self._request_values(values)
-        return client.list_page(subject, permission, self.table, query, size=size, after=after, values=texts, **options)
+        arguments: dict[str, Any] = {"size": size, "after": after, "offset": offset, "values": texts}
+        return client.list_page(subject, permission, self.table, query, **arguments, **options)
 
     async def acheck(
         self,
@@ -377,6 +423,20 @@ class ResourceType(Generic[R, P, V]):
         client, permission, texts = _only(AsyncRemit, client), self._declared(permission), self._request_values(values)
         return await client.list_filter(subject, permission, self.table, values=texts, **options)
 
+    async def asearch_filter(
+        self,
+        client: AsyncRemit,
+        subject: Who,
+        permission: P,
+        index: SearchIndex,
+        *,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> SearchFilter:
+        client, permission, texts = _only(AsyncRemit, client), self._declared(permission), self._request_values(values)
+        return await client.search_filter(subject, permission, self.table, index, values=texts, **options)
+
+    @overload
     async def alist_page(
         self,
         client: AsyncRemit,
@@ -388,11 +448,38 @@ class ResourceType(Generic[R, P, V]):
         after: S | None = None,
         values: V | None = None,
         **options: Unpack[ListOptions],
-    ) -> list[S]:
+    ) -> list[S]: ...
+
+    @overload
+    async def alist_page(
+        self,
+        client: AsyncRemit,
+        subject: Who,
+        permission: P,
+        query: Search[H, S],
+        *,
+        size: int,
+        offset: int = 0,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> list[SearchResult[H, S]]: ...
+
+    async def alist_page(
+        self,
+        client: AsyncRemit,
+        subject: Who,
+        permission: P,
+        query: AsyncPageQuery[S] | Search[Any, S],
+        *,
+        size: int,
+        after: S | None = None,
+        offset: int = 0,
+        values: V | None = None,
+        **options: Unpack[ListOptions],
+    ) -> list[Any]:
         client, permission, texts = _only(AsyncRemit, client), self._declared(permission), self._request_values(values)
-        return await client.list_page(
-            subject, permission, self.table, query, size=size, after=after, values=texts, **options
-        )
+        arguments: dict[str, Any] = {"size": size, "after": after, "offset": offset, "values": texts}
+        return await client.list_page(subject, permission, self.table, query, **arguments, **options)
 
     def _declared(self, permission: P) -> P:
         # Callers without types could pass anything, and to `who`, no permission means any.
