@@ -31,6 +31,8 @@ from remit_client import (
     Question,
     Remit,
     RemitError,
+    Search,
+    SearchIndex,
     SetRoleConditions,
     TableDescription,
     _connections,
@@ -134,6 +136,23 @@ def test_only_a_revocation_that_applies_fails(s):
         with pytest.raises(RemitError, match="RELAY_BEHIND"):
             authz.list_filter(TableDescription("/ws/{ws:int}/issue/{id}", parents=["/ws/{other}/team/a"]), "issue.read")
     assert reads(s.remit, s.db, user="user:2") is True
+
+
+def test_a_search_is_as_fresh_as_a_list(s):
+    search = Search(SearchIndex("qdrant"), find=lambda *_: [1], key=int, load=lambda _: {1: issue()})
+
+    def access(wait=60):
+        return Authorizer(s.remit, s.db, "user:1", "/ws/1", wait=wait)
+
+    before = access().search_filter(ISSUE, "issue.read", search.index)
+    assert len(access().list_page(ISSUE, "issue.read", search, size=1)) == 1
+    with undelivered(s, "DELETE FROM members WHERE ws = 1"):
+        with pytest.raises(RemitError, match="RELAY_BEHIND"):
+            access(wait=0).search_filter(ISSUE, "issue.read", search.index)
+        with pytest.raises(RemitError, match="RELAY_BEHIND"):
+            access(wait=0).list_page(ISSUE, "issue.read", search, size=1)
+    assert access().search_filter(ISSUE, "issue.read", search.index).json != before.json
+    assert access().list_page(ISSUE, "issue.read", search, size=1) == []
 
 
 def test_an_explanation_is_as_fresh_as_a_check(s):
