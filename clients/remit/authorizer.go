@@ -124,6 +124,16 @@ func (a *Authorizer) ListFilter(ctx context.Context, permission string, table Ta
 	})
 }
 
+// SearchFilter is like [Authorizer.ListFilter], for a search index. See [Client.SearchFilter].
+func (a *Authorizer) SearchFilter(
+	ctx context.Context, permission string, table Table, index SearchIndex, options ...QuestionOption,
+) (SearchFilter, error) {
+	options = a.withValues(untypedKinds, options)
+	return listWith(ctx, a, table, options, func(ctx context.Context, options []QuestionOption) (SearchFilter, error) {
+		return a.client.SearchFilter(ctx, a.who, permission, table, index, options...)
+	})
+}
+
 // Token returns a revision token for other reads about the tenant, such as [Client.Who]. Unlike a check, it
 // waits for the changes of all users.
 func (a *Authorizer) Token(ctx context.Context) (token string, err error) {

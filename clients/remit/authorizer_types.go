@@ -57,6 +57,28 @@ func (b TypedAuthorizer[R, P]) ListPage(ctx context.Context, permission P, page 
 	})
 }
 
+// SearchFilter is like ListFilter, for a search index. See [Client.SearchFilter], and [SearchPageFor] for verified hits.
+func (b TypedAuthorizer[R, P]) SearchFilter(
+	ctx context.Context, permission P, index SearchIndex, options ...QuestionOption,
+) (SearchFilter, error) {
+	options = b.withValues(options)
+	return listWith(ctx, b.a, b.t.declared.Table, options, func(ctx context.Context, options []QuestionOption) (SearchFilter, error) {
+		return b.t.SearchFilter(ctx, b.a.client, b.a.who, permission, index, options...)
+	})
+}
+
+// SearchPageFor is [SearchPage] for the tenant of an authorizer. It is a function because a method cannot have type parameters:
+//
+//	results, err := remit.SearchPageFor(ctx, issues.For(authorizer), IssueRead, search)
+func SearchPageFor[H any, K comparable, R any, P TypedPermission](
+	ctx context.Context, b TypedAuthorizer[R, P], permission P, search Search[H, K, R], options ...QuestionOption,
+) ([]SearchResult[H, R], error) {
+	page := func(ctx context.Context, options []QuestionOption) ([]SearchResult[H, R], error) {
+		return SearchPageOf(ctx, b.t, b.a.client, b.a.who, permission, search, options...)
+	}
+	return listWith(ctx, b.a, b.t.declared.Table, b.withValues(options), page)
+}
+
 func (b TypedAuthorizer[R, P]) withValues(options []QuestionOption) []QuestionOption {
 	return b.a.withValues(b.t.declared.RequestValues, options)
 }

@@ -73,46 +73,67 @@ func MaxValues(n int) QuestionOption {
 // A filter grows with the subject's access. For one page of a large tenant, use [ListPage].
 func (c *Client) ListFilter(ctx context.Context, who Subject, permission string, table Table, options ...QuestionOption) (ListFilter, error) {
 	o := questionOptionsOf(options)
-	filter, isCandidates, err := c.listFilter(ctx, who, permission, table, o)
-	if isCandidates {
-		return ListFilter{}, &Error{Code: codes.ResourceExhausted, Reason: FilterTooLarge, Metadata: map[string]string{"limit": strconv.Itoa(o.maxValues), "unit": "values"},
-			Message: fmt.Sprintf("the list filter is too large for the cap of %d values: fix a column, or use ListPage", o.maxValues)}
+	response, err := c.listFilter(ctx, who, permission, table, nil, o)
+	if response.isCandidates {
+		return ListFilter{}, filterTooLarge(o.maxValues, "ListPage")
 	}
-	return filter, err
+	return response.list, err
 }
 
-// listFilter returns the candidates in place of a filter that is too large. They include rows that are not allowed.
-func (c *Client) listFilter(ctx context.Context, who Subject, permission string, table Table, o *questionOptions) (_ ListFilter, isCandidates bool, _ error) {
+func filterTooLarge(maxValues int, pageFunction string) *Error {
+	return &Error{
+		Code: codes.ResourceExhausted, Reason: FilterTooLarge, Metadata: map[string]string{"limit": strconv.Itoa(maxValues), "unit": "values"},
+		Message: fmt.Sprintf("the list filter is too large for the cap of %d values: fix a column, or use %s", maxValues, pageFunction),
+	}
+}
+
+// A filterResponse has a filter in the form that was requested.
+type filterResponse struct {
+	list   ListFilter
+	search SearchFilter
+	token  string
+	// isCandidates means that the candidates stand in for a filter that is too large. They include rows that are not allowed.
+	isCandidates bool
+}
+
+// listFilter requests a filter for a search index or, if that is nil, as a tree.
+func (c *Client) listFilter(
+	ctx context.Context, who Subject, permission string, table Table, index *accessv1.SearchIndex, o *questionOptions,
+) (filterResponse, error) {
 	if len(o.parents) > 0 { // they can have users' text, which must not be read as a template
-		return ListFilter{}, false, invalidArgument("INVALID_TEMPLATE", "ListFilter does not take the options Parents and Links: set Table.Parents or Table.Links")
+		return filterResponse{}, invalidArgument("INVALID_TEMPLATE", "ListFilter does not take the options Parents and Links: set Table.Parents or Table.Links")
 	}
 	fixed, err := fixedColumns(o.fixed)
 	if err != nil {
-		return ListFilter{}, false, err
+		return filterResponse{}, err
 	}
 	request := &accessv1.GetListFilterRequest{
 		ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values,
 		ResourceTemplate: table.Resource, ParentTemplates: linkMessages(table.links()), ValueTemplates: table.Values,
-		FixedColumns: fixed, MaxValues: int32(o.maxValues),
+		FixedColumns: fixed, MaxValues: int32(o.maxValues), SearchIndex: index,
 	}
 	request.PrincipalId, request.Everyone, request.Acting = who.fields()
 	r, answer := c.reading(o), new(accessv1.GetListFilterResponse)
 	r.options = []grpc.CallOption{grpc.MaxCallRecvMsgSize(maxFilterBytes)}
 	if err := r.ask(ctx, accessv1.AccessService_GetListFilter_FullMethodName, request, &request.Consistency, &request.Token, answer); err != nil {
-		return ListFilter{}, false, err
+		return filterResponse{}, err
 	}
 	c.noteMapping(ctx, answer.GetHasMapping())
+	if index != nil {
+		return searchFilterOf(answer)
+	}
 	tree := answer.Filter
 	if answer.TooLarge {
 		tree = answer.Candidates
 	}
 	switch {
 	case tree == nil:
-		return ListFilter{}, false, unexpected("it has no filter")
+		return filterResponse{}, unexpected("it has no filter")
 	case len(fixed) > 0 && answer.Candidates == nil: // the filter is that of all rows
-		return ListFilter{}, false, olderNode()
+		return filterResponse{}, olderNode()
 	}
-	return ListFilter{sqlfilter.Filter{Tree: tree}, answer.Token}, answer.TooLarge, nil
+	filter := ListFilter{sqlfilter.Filter{Tree: tree}, answer.Token}
+	return filterResponse{list: filter, token: answer.Token, isCandidates: answer.TooLarge}, nil
 }
 
 func (t *Table) links() []Link {

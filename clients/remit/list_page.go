@@ -1,14 +1,9 @@
 package remit
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"math"
 	"reflect"
 	"slices"
-
-	"google.golang.org/grpc/codes"
 )
 
 // A Page describes one page of a list, for [ListPage].
@@ -25,19 +20,12 @@ type Page[R any] struct {
 	Query func(ctx context.Context, filter ListFilter, after *R, limit int) ([]R, error)
 }
 
-// Reasons with which [ListPage] fails.
+// Reasons with which [ListPage] and [SearchPage] fail.
 const (
-	// PageIncomplete means that the filter is too large, and that too many of the next rows are not allowed.
+	// PageIncomplete means that the filter is too large or a search index is stale, and that too many of the next rows are not allowed.
 	PageIncomplete = "PAGE_INCOMPLETE"
 	// CursorIgnored means that [Page.Query] returned a row again.
 	CursorIgnored = "CURSOR_IGNORED"
-)
-
-// The strategy of ListPage, which clients/DESIGN.md explains.
-const (
-	topCap         = 256_000 // the caps before the last are fractions of it
-	valuesPerCheck = 8       // reading and checking a row costs about as much as so many values of a filter
-	maxHiddenRows  = 100_000
 )
 
 // ListPage returns the next rows on which a subject has a permission, in the order of your query. A page with
@@ -54,58 +42,34 @@ func ListPage[R any](
 	if page.Size < 1 || page.Query == nil || columns == nil {
 		return nil, invalidArgument("INCOMPLETE_REQUEST", "a page needs a Size of at least 1, a Query, and a function that returns the columns of a row")
 	}
-	o := *questionOptionsOf(options)
-	binder, invalid := newRowBinder(table)
+	p, invalid := newPager(c, who, permission, table, columns, options)
 	if invalid != nil {
 		return nil, invalid
 	}
-	p := pager[R]{Page: page, freshMapping: o.freshMapping, rows: []R{}, question: func(row R) (Question, *Error) {
-		q, err := binder.bind(columns(row), o.values)
-		q.Subject, q.Permission = who, permission
-		return q, err
-	}}
-	last := cmp.Or(o.maxValues, math.MaxInt32)
-	for _, share := range []int{64, 16, 4, 1} {
-		maxHidden := maxHiddenRows
-		if o.maxValues = last; share > 1 {
-			o.maxValues = max(1, min(last, topCap)/share)
-			maxHidden = max(1, o.maxValues/valuesPerCheck)
-		}
-		filter, isCandidates, err := c.listFilter(ctx, who, permission, table, &o)
-		if err != nil {
-			return nil, err
-		}
-		o.token, o.consistent = filter.Token, false
-		if isCandidates && p.hasNoCursor {
-			continue
-		}
-		if isDone, err := p.scan(ctx, c, filter, isCandidates, maxHidden); err != nil {
-			return nil, err
-		} else if isDone {
-			return p.rows, nil
-		}
+	source := &querySource[R]{Page: page, pager: p, rows: []R{}}
+	if err := p.fill(ctx, source); err != nil {
+		return nil, err
 	}
-	if p.hasNoCursor {
-		return nil, cursorIgnored()
-	}
-	return nil, &Error{Code: codes.ResourceExhausted, Reason: PageIncomplete, Message: fmt.Sprintf(
-		"the list filter is too large, and the page is not full after %d rows that are not allowed: fix a column, or narrow the query", p.hidden)}
+	return source.rows, nil
 }
 
-// A pager fills one page. Its After is the last row that it has read.
-type pager[R any] struct {
+// A querySource reads the rows of a page with a cursor. Its After is the last row that it has read.
+type querySource[R any] struct {
 	Page[R]
-	question func(R) (Question, *Error)
-	rows     []R
-	first    []R // the first row that it has read
-	hidden   int // how many rows it has left out
+	pager  *pager[R]
+	rows   []R
+	first  []R // the first row that it has read
+	hidden int // how many rows it has left out
 	// hasNoCursor means that the query ignores After, as one with an offset does. Only an exact filter gives it the right rows.
-	hasNoCursor  bool
-	freshMapping string
+	hasNoCursor bool
 }
 
 // scan checks rows until the page is complete, or has left out so many. It checks those of an exact filter too, in case the query misapplies it.
-func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCandidates bool, maxHidden int) (isDone bool, err error) {
+func (p *querySource[R]) scan(ctx context.Context, response filterResponse, maxHidden int) (isDone bool, err error) {
+	filter, isCandidates := response.list, response.isCandidates
+	if isCandidates && p.hasNoCursor {
+		return false, nil
+	}
 	for p.hidden < maxHidden {
 		hidden, limit := p.hidden, min(maxQuestions, p.Size-len(p.rows))
 		if isCandidates {
@@ -124,21 +88,12 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCan
 				return false, err
 			}
 		}
-		var questions []Question
-		var asked []R
-		for _, row := range rows {
-			if q, err := p.question(row); err != nil {
-				return false, err
-			} else if q.Resource != "" {
-				questions, asked = append(questions, q), append(asked, row)
-			}
-		}
-		allowed, err := c.CheckMany(ctx, questions, AtLeast(filter.Token), FreshMapping(p.freshMapping))
+		allowed, err := p.pager.check(ctx, rows)
 		if err != nil {
 			return false, err
 		}
 		p.hidden += len(rows)
-		for i, row := range asked {
+		for i, row := range rows {
 			if !allowed[i] {
 				continue
 			}
@@ -158,8 +113,16 @@ func (p *pager[R]) scan(ctx context.Context, c *Client, filter ListFilter, isCan
 	return false, nil
 }
 
+func (p *querySource[R]) incomplete() error {
+	if p.hasNoCursor {
+		return cursorIgnored()
+	}
+	return pageIncomplete("the list filter is too large, and the page is not full after %d rows that are not allowed: "+
+		"fix a column, or narrow the query", p.hidden)
+}
+
 // read runs the query, and moves the cursor.
-func (p *pager[R]) read(ctx context.Context, filter ListFilter, limit int) ([]R, error) {
+func (p *querySource[R]) read(ctx context.Context, filter ListFilter, limit int) ([]R, error) {
 	rows, err := p.Query(ctx, filter, p.After, limit)
 	if err != nil || len(rows) == 0 {
 		return nil, err

@@ -59,23 +59,28 @@ func newRowBinder(table Table) (b *rowBinder, failure *Error) {
 	return b, failure
 }
 
-// bind returns the resource, parents and values of a row. The resource is empty if the row has none.
-func (b *rowBinder) bind(columns map[string]any, shared map[string]string) (Question, *Error) {
+// read returns the text of each column that is not NULL.
+func (b *rowBinder) read(columns map[string]any) (fsm.Row, *Error) {
 	row := make(fsm.Row, len(b.columns))
 	for _, name := range b.columns {
 		value, ok := columns[name]
 		if !ok {
-			return Question{}, invalidArgument(InvalidRow, "the row has no column %s: return it, with nil for NULL", name).with("column", name)
+			return nil, invalidArgument(InvalidRow, "the row has no column %s: return it, with nil for NULL", name).with("column", name)
 		}
 		kind := cmp.Or(b.kinds[name], fsm.ColumnText)
 		switch text, isNull, ok := columnText(kind, value); {
 		case isNull, ok && kind == fsm.ColumnDecimal && !kind.Accepts(text): // such as NaN, which meets no condition
 		case !ok || !kind.Accepts(text):
-			return Question{}, invalidArgument(InvalidRow, "the column %s is the %T %.64q: expected the type %s", name, value, text, kind).with("column", name)
+			return nil, invalidArgument(InvalidRow, "the column %s is the %T %.64q: expected the type %s", name, value, text, kind).with("column", name)
 		default:
 			row[name] = text
 		}
 	}
+	return row, nil
+}
+
+// bind returns the resource, parents and values of a row. The resource is empty if the row has none.
+func (b *rowBinder) bind(row fsm.Row, shared map[string]string) Question {
 	q := Question{Resource: b.fill(b.resource, row), Values: make(map[string]string, len(shared)+len(b.values))}
 	for _, ends := range b.links {
 		if link := (Link{b.fill(ends[0], row), b.fill(ends[1], row)}); len(link.Resource) > 1 && len(link.Parent) > 1 { // the root has no links
@@ -89,7 +94,7 @@ func (b *rowBinder) bind(columns map[string]any, shared map[string]string) (Ques
 			q.Values[name] = text
 		}
 	}
-	return q, nil
+	return q
 }
 
 // fill returns the resource of a template, or the empty string if a column is NULL or does not form a valid one.

@@ -168,7 +168,8 @@ func TestRowsOfAPage(t *testing.T) {
 		{"a", nil, nil, 2, nil, InvalidRow},
 		{"a", nil, [16]byte{}, nil, nil, InvalidRow},
 	} {
-		q, err := binder.bind(map[string]any{"d.id": test.id, "path": test.path, "tag": test.tag, "on": test.on, "sum": test.sum}, nil)
+		row, err := binder.read(map[string]any{"d.id": test.id, "path": test.path, "tag": test.tag, "on": test.on, "sum": test.sum})
+		q := binder.bind(row, nil)
 		if Reason(asError(err)) != test.want && (err != nil || !reflect.DeepEqual(q, test.want)) {
 			t.Errorf("%.200v: got %v, %v", test, q, err)
 		}

@@ -198,6 +198,26 @@ func (t *ResourceType[R, P]) ListPage(ctx context.Context, c *Client, who Subjec
 	return ListPage(ctx, c, who, permission.String(), t.declared.Table, t.declared.Columns, page, options...)
 }
 
+// SearchFilter is like ListFilter, for a search index. See [Client.SearchFilter], and [SearchPageOf] for verified hits.
+func (t *ResourceType[R, P]) SearchFilter(
+	ctx context.Context, c *Client, who Subject, permission P, index SearchIndex, options ...QuestionOption,
+) (SearchFilter, error) {
+	if _, err := t.validate([]P{permission}, options); err != nil {
+		return SearchFilter{}, err
+	}
+	return c.SearchFilter(ctx, who, permission.String(), t.declared.Table, index, options...)
+}
+
+// SearchPageOf is [SearchPage] for a generated type. In a request, use [SearchPageFor].
+func SearchPageOf[H any, K comparable, R any, P TypedPermission](
+	ctx context.Context, t *ResourceType[R, P], c *Client, who Subject, permission P, search Search[H, K, R], options ...QuestionOption,
+) ([]SearchResult[H, R], error) {
+	if _, err := t.validate([]P{permission}, options); err != nil {
+		return nil, err
+	}
+	return SearchPage(ctx, c, who, permission.String(), t.declared.Table, t.declared.Columns, search, options...)
+}
+
 func (t *ResourceType[R, P]) checkAll(ctx context.Context, c *Client, who Subject, permissions []P, rows []R, options []QuestionOption) ([]bool, error) {
 	o := questionOptionsOf(options)
 	return c.compare(ctx, o, len(rows)*len(permissions), func(ctx context.Context) ([]bool, error) {

@@ -25,7 +25,7 @@ var scenarios = map[string]func(scenario){
 	"share dialog": scenario.shareDialog, "role editor": scenario.roleEditor, "preconditions": scenario.preconditions,
 	"large changes": scenario.largeChanges, "request IDs": scenario.requestIDs, "watch": scenario.watch, "stubs": scenario.stubs,
 	"requirements": scenario.requirements, "stops": scenario.stops, "principal prefix": scenario.principalPrefix,
-	"limited links": scenario.limitedLinks,
+	"limited links": scenario.limitedLinks, "search": scenario.search,
 }
 
 var (

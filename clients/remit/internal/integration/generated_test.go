@@ -120,6 +120,7 @@ func (s scenario) generatedCode() {
 			s.equal(remit.Reason(err), c.reason)
 		}
 	}
+	s.searchGeneratedRows(user)
 	s.explainRows()
 }
 
