@@ -38,13 +38,14 @@ func TestOlderNode(t *testing.T) {
 	p.Edits = func(response any) error { // as if the node had ignored a field
 		switch r := response.(type) {
 		case *accessv1.GetListFilterResponse:
-			r.Candidates = nil
+			r.Candidates, r.SearchFilter = nil, nil
 		case *accessv1.ListResourcesResponse:
 			r.Stored = nil
 		}
 		return nil
 	}
 	clitest.Mentions(t, cli.ExitError, message, "where anna read --resource /ws/{ws:int}/doc/{id:int} --fixed ws=1")
+	clitest.Mentions(t, cli.ExitError, message, "where anna read --resource /ws/{ws:int}/doc/{id:int} --store qdrant")
 	clitest.Mentions(t, cli.ExitError, message, "resource close /ws/1/doc --keep anna --yes")
 	clitest.ExpectAccess(t, "anna read /ws/1/doc")
 }

@@ -22,6 +22,8 @@ func TestWherePrintsAListFilter(t *testing.T) {
 	answers(t, typed+"--below /ws/2", 0, "NEVER\n", "")
 	answers(t, typed+"--below /ws/1 --fixed folder=3", 0, "AND\n  folder IN 3\n  ws IN 1\n  id NOT_NULL\n", "")
 	answers(t, typed+"--as agent:x --sql sqlite", 0, "(1 = 0)\n", "")
+	answers(t, typed+"--below /ws/2 --store opensearch", 0, `{"match_none":{}}`+"\n", "")
+	clitest.Says(t, 0, strings.Fields(typed+"--store qdrant --field id=metadata.doc_id"), `{"key":"metadata.doc_id","match":{"any":[7,8]}}`)
 	for command, want := range map[string]string{
 		typed + "--sql postgres":      `"ws" = $1::bigint AND ("id" = ANY($2::bigint[]) OR "folder" = $3::bigint)`,
 		typed + "--sql mysql":         "\n-- ?1 = 1\n-- ?2 = 7\n-- ?3 = 8\n-- ?4 = 3\n",
@@ -36,20 +38,25 @@ func TestWherePrintsAListFilter(t *testing.T) {
 		clitest.Says(t, 0, strings.Fields(command), want)
 	}
 	for command, want := range map[string]string{
-		where + "--sql postgres":            "requires --resource",
-		where + "--column a={a}":            "requires --resource",
-		where + "--resource=":               "requires --resource",
-		where + "--resource /doc/{id:long}": `unknown type "long"`,
-		"where user:5 --resource /doc/{id}": "requires a PERMISSION",
-		where + "--fixed a=1":               "requires --resource",
-		typed + "--fixed folder":            "expected COLUMN=VALUE",
-		typed + "--fixed folder=x":          `cannot fix the column "folder" to "x": expected a 64-bit integer`,
-		typed + "--sql oracle":              "expected postgres",
-		typed + "--limit 5":                 "always complete",
-		typed + "--at-least nonsense":       "token",
-		typed + "--column author":           "expected NAME=TEMPLATE",
-		typed + "--column author=author_id": "for a constant, use --value",
-		where + "--parent /folder/{id}":     "requires --resource",
+		where + "--sql postgres":             "requires --resource",
+		where + "--column a={a}":             "requires --resource",
+		where + "--resource=":                "requires --resource",
+		where + "--resource /doc/{id:long}":  `unknown type "long"`,
+		"where user:5 --resource /doc/{id}":  "requires a PERMISSION",
+		where + "--fixed a=1":                "requires --resource",
+		typed + "--fixed folder":             "expected COLUMN=VALUE",
+		typed + "--fixed folder=x":           `cannot fix the column "folder" to "x": expected a 64-bit integer`,
+		typed + "--store solr":               "expected opensearch or qdrant",
+		typed + "--store=":                   "expected opensearch or qdrant",
+		typed + "--field id=a":               "requires --store",
+		typed + "--field id":                 "expected COLUMN=FIELD",
+		typed + "--store qdrant --sql mysql": "choose one form",
+		typed + "--sql oracle":               "expected postgres",
+		typed + "--limit 5":                  "always complete",
+		typed + "--at-least nonsense":        "token",
+		typed + "--column author":            "expected NAME=TEMPLATE",
+		typed + "--column author=author_id":  "for a constant, use --value",
+		where + "--parent /folder/{id}":      "requires --resource",
 	} {
 		clitest.Says(t, cli.ExitError, strings.Fields(command), want)
 	}

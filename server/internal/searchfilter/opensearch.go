@@ -92,9 +92,9 @@ func (openSearch) within(f field, b bound) (condition, error) {
 	return comparison(object{"range": object{f.name: object{b.operator(): b.number}}}), nil
 }
 
-// root adds a clause that selects everything, but makes the search fail if a field is unmapped or has the type text. OpenSearch gives that
-// type to a string by default, and then compares its words: the folder "Legal-2" would match a filter for "legal". A random score needs a
-// field's doc values, which text lacks. It is never computed, because filters are not scored.
+// root adds a clause that selects everything, but makes the search fail if a field has the type text. OpenSearch gives that type to a string
+// by default, and then compares its words: the folder "Legal-2" would match a filter for "legal". A random score needs a field's doc
+// values, which text lacks. It is never computed, because filters are not scored.
 func (openSearch) root(c condition, fields []string) object {
 	if len(fields) == 0 {
 		return c.body

@@ -77,7 +77,9 @@ func (s qdrant) hasReserved(f field) condition {
 			characters = append(characters, s.match(f, "substring", string(r)))
 		}
 	}
-	return s.anyOf(characters)
+	// The empty prefix is that of all text. Without this, the number 7 would pass a filter that excludes "7".
+	isNoText := comparison(object{"must_not": []object{s.hasPrefix(f, "").body}})
+	return s.anyOf(append(characters, isNoText))
 }
 
 func (s qdrant) hasPrefix(f field, prefix string) condition {

@@ -47,7 +47,7 @@ type store interface {
 
 	exists(f field) condition
 	in(f field, values []string) condition
-	// hasReserved selects text with a character that a path segment cannot have.
+	// hasReserved selects the values that cannot be part of a path segment.
 	hasReserved(f field) condition
 	hasPrefix(f field, prefix string) condition
 	// The errors of these two say why the store cannot express the comparison.

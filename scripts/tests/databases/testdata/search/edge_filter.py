@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import numpy as np
 import qdrant_edge as edge
 
 MATCHES = {"value": edge.MatchValue, "any": edge.MatchAny, "prefix": edge.MatchPrefix, "substring": edge.MatchSubstring}
@@ -14,6 +15,8 @@ def to_edge(rest: dict[str, Any]) -> edge.Filter:
 def _condition(rest: dict[str, Any]) -> Any:
     if rest.keys() == {"key", "match"}:
         [(kind, value)] = rest["match"].items()
+        if isinstance(value, bool):  # the binding would read Python's own as an integer
+            value = np.bool_(value)
         return edge.FieldCondition(rest["key"], match=MATCHES[kind](value))
     if rest.keys() == {"key", "range"}:
         return edge.FieldCondition(rest["key"], range=edge.RangeFloat(**rest["range"]))
