@@ -117,6 +117,9 @@ EVERYONE_NAMED: >-
   The request specifies both a principal and `everyone`. Omit one of them.
 FIELDS_EXCLUSIVE: >-
   The fields in `field` and `other` cannot be combined. Omit one of them.
+FILTER_NOT_EXPRESSIBLE: >-
+  The search index's store [cannot express](list-filter.md#what-a-store-cannot-express) this list filter exactly. The message names the
+  condition or grant, and what to change.
 FILTER_TOO_LARGE: >-
   The list filter would exceed its [size limits](limits.md#size-limits). Narrow it with `below` or `fixed_columns`, or set `max_values` and
   check rows as you read them.
@@ -267,6 +270,9 @@ INVALID_ROW: >-
   [a row of its own](api-conventions.md#json-lines).
 INVALID_SCOPE: >-
   The scope is not a resource below `/`. Specify one such as `/ws/1`, or use no scope to cover the whole project.
+INVALID_SEARCH_INDEX: >-
+  The [search index](list-filter.md#search-indexes) of a list filter has an unknown store or column, or an invalid field name. Correct
+  `search_index`.
 INVALID_SEQUENCE: >-
   A transaction in a sequence has a field that is not allowed there, or does not continue the cursor. Give each one a single `set_cursor`
   change that starts from the previous transaction's value.
