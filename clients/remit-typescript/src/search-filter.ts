@@ -26,8 +26,8 @@ export interface SearchFilter {
   readonly token: string;
 }
 
-/** Matches strings too, so that the digits in them are skipped. */
-const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** Also matches strings and the bounds of ranges, to skip their digits. A large bound is a float, however it is written. */
+const tokens = /"[gl]te?":-?\d[\d.eE+-]*|"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Checks only what JSON would drop silently. The node validates the store and the fields. */
 export function indexFields(index: SearchIndex): object {
@@ -58,15 +58,9 @@ export function searchFilterOf(json: string, token: string): SearchFilter {
 
 function requireExactIntegers(json: string): void {
   if (!/\d{16}/.test(json)) return; // every shorter integer is safe
-  for (const [text] of json.matchAll(stringOrNumber)) {
-    if (!isUnsafeInteger(text)) continue;
+  for (const [text] of json.matchAll(tokens)) {
+    if (!/^-?\d+$/.test(text) || Number.isSafeInteger(Number(text))) continue;
     const advice = 'send its json as text, in place of its query';
     throw unsupportedFilter(`the search filter has the integer ${text}, which JavaScript would round: ${advice}`);
   }
-}
-
-/** For a store, a number beyond 64 bits is a float, however it is written. */
-function isUnsafeInteger(text: string): boolean {
-  if (!/^-?\d+$/.test(text) || Number.isSafeInteger(Number(text))) return false;
-  return BigInt.asIntN(64, BigInt(text)) === BigInt(text);
 }

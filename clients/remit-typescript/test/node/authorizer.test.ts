@@ -36,6 +36,13 @@ const issue = (workspaceId = 1, id = 1, teamId = 'a') => ({
   confidential: false,
   reporterId: null,
 });
+const search = {
+  index: { store: 'opensearch' },
+  size: 1,
+  find: () => [1],
+  key: (hit: number) => hit,
+  load: () => new Map([[1, issue()]]),
+} as const;
 const reads = (
   remit: Remit,
   db: ConstructorParameters<typeof Authorizer>[1],
@@ -81,6 +88,21 @@ test('a page takes one query and one call', async (t) => {
   await deliver('DELETE FROM members');
   await authz.refresh();
   await assert.rejects(authz.require(issueType, 'issue.read', issue()), { name: 'AccessDeniedError' });
+});
+
+test('a search is as fresh as a list', async () => {
+  const page = () =>
+    new Authorizer(node.client, pool, 'user:1', { tenant: '/ws/1', waitMs: 0 }).listPage(
+      issueType,
+      'issue.read',
+      search,
+    );
+  await deliver();
+  assert.deepEqual(await page(), [{ hit: 1, row: issue() }]);
+  await pool.query('DELETE FROM members');
+  await assert.rejects(page(), { reason: 'RELAY_BEHIND' });
+  await deliver('SELECT');
+  assert.deepEqual(await page(), []);
 });
 
 test('only a committed revocation that applies fails, at any isolation level', async () => {
@@ -161,6 +183,8 @@ async function assertOutcome(vector: FreshnessVector, token: string, allowStale:
     () => authz.check(issueType, 'issue.read', issue()),
     () => authz.listFilter(issueType, 'issue.read'),
     () => authz.listPage(issueType, 'issue.read', { size: 1, query: () => [] }),
+    () => authz.searchFilter(issueType, 'issue.read', search.index),
+    () => authz.listPage(issueType, 'issue.read', search),
     () => authz.token(),
     () => authz.freshMapping(),
     () => authz.refresh(),
