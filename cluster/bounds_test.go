@@ -132,3 +132,25 @@ func TestBoundsNeedAMajorityOfRecords_Long(t *testing.T) {
 	c.open(upgraded)
 	c.wantBound(upgraded, far, 0)
 }
+
+func TestBoundsSurviveATransferToANewVoter_Long(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	c := startCluster(t, 2)
+	old := c.leader()
+	promoted := c.others(old)[0]
+	c.lease(old, time.Minute)
+
+	// After a promotion, the record has not yet been stored on a majority of the new voters.
+	register := old.reads.bounds
+	register.lock <- struct{}{}
+	register.storedFor = nil
+	promoted.reads.bounds.local.record.Store(nil)
+	<-register.lock
+
+	clustertest.WaitFor(t, "the leadership is transferred", func() bool {
+		_, err := old.Transfer(t.Context(), promoted.ID())
+		return err == nil
+	})
+	c.wantBound(promoted, old, time.Minute)
+}

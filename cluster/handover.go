@@ -81,6 +81,9 @@ func (c *memberChanges) handOverTo(ctx context.Context, servers []raft.Server, t
 	if err != nil {
 		return uuid.Nil, err
 	}
+	// A voter that was just promoted may lack the record. Unless a majority has it, the next leader forgets all bounds, and cannot match
+	// this node's handover of evidence with its gap. That is safe, so a failure does not stop the transfer.
+	_ = c.bounds.sync(ctx)
 	c.log.Info("transferring leadership", "to", best)
 	if err = c.tryHandover(ctx, best); errors.Is(err, errNotLeader) {
 		return uuid.Nil, err

@@ -140,6 +140,12 @@ func (m *member) open(level uint32) {
 	m.t.Helper()
 	m.log = &clustertest.Log{}
 	m.cfg.Level, m.cfg.Logger = level, slog.New(slog.NewTextHandler(m.log, nil))
+	name, log := m.cfg.NodeName, m.log
+	m.t.Cleanup(func() {
+		if m.t.Failed() {
+			m.t.Logf("the log of %s:\n%s", name, log)
+		}
+	})
 	m.cfg.minLevel = min(level, 1)
 	m.Node = openNode(m.t, m.cfg)
 	node := m.Node
