@@ -40,6 +40,16 @@ public interface Authorizer {
   /** Returns the next allowed rows of your query, like {@link Remit#listPage}. */
   <R, T extends R, C> List<T> listPage(Listing<R> listing, KeysetPage<R, T, C> page);
 
+  /** Is like {@link #listFilter}, for a search index. See {@link Remit#searchFilter}. */
+  default SearchFilter searchFilter(Listing<?> listing, SearchIndex index) {
+    throw new UnsupportedOperationException(getClass().getName() + " does not implement searchFilter");
+  }
+
+  /** Returns the best hits of a search whose current rows are allowed, like {@link Remit#listPage(Subject, Listing, Search, int, int)}. */
+  default <R, H, K, T extends R> List<SearchResult<H, T>> listPage(Listing<R> listing, Search<H, K, T> search, int size, int offset) {
+    throw new UnsupportedOperationException(getClass().getName() + " does not implement listPage for a search");
+  }
+
   /** Returns a revision token for other reads about a tenant, such as {@link Remit#who}. It waits for the changes of all users. */
   String token(String tenant);
 

@@ -5,6 +5,7 @@ import access.v1.AccessServiceOuterClass.Expression;
 import access.v1.AccessServiceOuterClass.GetListFilterRequest;
 import access.v1.AccessServiceOuterClass.GetListFilterResponse;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,19 +44,57 @@ public final class Listing<R> {
     return new Listing<>(permission, options.toBuilder().setMaxValues(cap).build(), values);
   }
 
+  /** Returns a copy whose filter is rendered for a search index. */
+  Listing<R> in(SearchIndex index) {
+    var request = options.toBuilder();
+    request.getSearchIndexBuilder().setStore(index.store()).putAllFields(index.fields());
+    return new Listing<>(permission, request.build(), values);
+  }
+
+  boolean isSearch() {
+    return options.hasSearchIndex();
+  }
+
+  /** Reports whether a row is on or below the path, and has the fixed values. */
+  boolean contains(Function<String, @Nullable Object> row) {
+    Templates templates = permission.type.templates;
+    Map<String, String> texts = permission.type.read(row, /* isListed= */ true);
+    String path = templates.fill(templates.path, texts);
+    String below = options.getBelow();
+    boolean isBelow = below.equals("/") || (path + "/").startsWith(below + "/");
+    return isBelow && texts.entrySet().containsAll(options.getFixedColumnsMap().entrySet());
+  }
+
   GetListFilterResponse fetch(Remit remit, Subject subject) {
     var request = subject.addTo(options.toBuilder().mergeFrom(permission.type.templates.source))
         .setProjectName(remit.project())
         .setPermission(permission.name())
         .putAllValues(values.addTo(Map.of()));
     GetListFilterResponse response = remit.read().send(AccessServiceGrpc.getGetListFilterMethod(), request.build());
+    if (isSearch()) {
+      requireSearchFilter(response);
+    } else {
+      requireTree(response);
+    }
+    return response;
+  }
+
+  private static void requireSearchFilter(GetListFilterResponse response) {
+    if (response.getSearchFilter().isEmpty()) { // it has ignored the index
+      throw RemitException.olderNode();
+    }
+    if (response.getTooLarge() && response.getSearchCandidates().isEmpty()) {
+      throw RemitException.unexpected("it has no candidates");
+    }
+  }
+
+  private void requireTree(GetListFilterResponse response) {
     if (response.getTooLarge() ? !response.hasCandidates() : !response.hasFilter()) {
       throw RemitException.unexpected("it has no filter");
     }
     if (options.getFixedColumnsCount() > 0 && !response.hasCandidates()) { // the filter is that of all rows
       throw RemitException.olderNode();
     }
-    return response;
   }
 
   /** Returns the candidates in place of a filter that is too large. They include rows that are not allowed. */

@@ -112,14 +112,14 @@ public final class Remit implements AutoCloseable {
   public List<Boolean> checkMany(List<Question> questions) {
     List<Boolean> expected = shadowDecisions(questions.stream().map(Question::check).toList());
     if (expected == null) {
-      return decide(questions);
+      return decide(new RowChecks(), questions);
     }
-    transport.shadow.run(() -> withTimeout(Shadow.TIMEOUT).decide(questions));
+    transport.shadow.run(() -> withTimeout(Shadow.TIMEOUT).decide(new RowChecks(), questions));
     return expected;
   }
 
-  private List<Boolean> decide(List<Question> questions) {
-    return new RowChecks().decide(questions, states -> read().decide(states));
+  List<Boolean> decide(RowChecks rows, List<Question> questions) {
+    return rows.decide(questions, states -> read().decide(states));
   }
 
   /** Returns the permissions that a subject has on a resource, sorted by name. */
@@ -157,13 +157,25 @@ public final class Remit implements AutoCloseable {
 
   /** Returns a filter for exactly the rows that checks allow. It grows with the subject's access: see {@link #listPage}. */
   public <R> ListFilter<R> listFilter(Subject subject, Listing<R> listing) {
+    return listing.filterOf(exactFilter(subject, listing));
+  }
+
+  /**
+   * Is like {@link #listFilter}, for a search index. It selects documents by their indexed fields, which can be stale.
+   * {@link #listPage(Subject, Listing, Search, int, int)} also verifies the hits against your current rows.
+   */
+  public SearchFilter searchFilter(Subject subject, Listing<?> listing, SearchIndex index) {
+    return SearchFilter.of(exactFilter(subject, listing.in(index)));
+  }
+
+  private GetListFilterResponse exactFilter(Subject subject, Listing<?> listing) {
     GetListFilterResponse response = listing.fetch(this, subject);
     if (response.getTooLarge()) {
       String cap = String.valueOf(listing.options.getMaxValues());
       String message = "the list filter is too large for the cap of " + cap + " values: fix a column, or use listPage";
       throw new RemitException(Code.RESOURCE_EXHAUSTED, "FILTER_TOO_LARGE", message, Map.of("limit", cap, "unit", "values"));
     }
-    return listing.filterOf(response);
+    return response;
   }
 
   /**
@@ -171,7 +183,24 @@ public final class Remit implements AutoCloseable {
    * any size: the query gets a list filter if that is small, and otherwise one for all of the tenant's rows. Every row is checked.
    */
   public <R, T extends R, C> List<T> listPage(Subject subject, Listing<R> listing, KeysetPage<R, T, C> page) {
-    return new Pager<>(subject, listing, page).fill(this);
+    var source = new QuerySource<>(listing, page);
+    new Pager<>(this, subject, listing).fill(source);
+    return source.rows();
+  }
+
+  /**
+   * Returns the best hits of a search whose rows are allowed, in the order of the search. A page with fewer results than its size is the
+   * last. An index can be stale, so the current row decides: a hit is left out if its row is deleted or not allowed, or is no longer below
+   * the listing's path, or has another value in a fixed column.
+   *
+   * @param size the number of results
+   * @param offset the number of allowed hits before them. The sum of both is at most 10,000
+   */
+  public <R, H, K, T extends R> List<SearchResult<H, T>> listPage(
+      Subject subject, Listing<R> listing, Search<H, K, T> search, int size, int offset) {
+    var source = new SearchSource<R, H, K, T>(search, size, offset);
+    new Pager<>(this, subject, listing.in(search.index)).fill(source);
+    return source.page();
   }
 
   /** Starts a transaction, which sends nothing until its commit. */

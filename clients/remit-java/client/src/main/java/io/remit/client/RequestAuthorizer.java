@@ -240,6 +240,20 @@ final class RequestAuthorizer implements Authorizer {
     return list(listing, (fresh, complete) -> fresh.listPage(options.subject(), complete, withoutEntities));
   }
 
+  @Override
+  public SearchFilter searchFilter(Listing<?> listing, SearchIndex index) {
+    return list(listing, (fresh, complete) -> fresh.searchFilter(options.subject(), complete, index));
+  }
+
+  @Override
+  public <R, H, K, T extends R> List<SearchResult<H, T>> listPage(Listing<R> listing, Search<H, K, T> search, int size, int offset) {
+    Search<H, K, T> withoutEntities = search.mapRows(row -> {
+      rejectEntity(row);
+      return row;
+    });
+    return list(listing, (fresh, complete) -> fresh.listPage(options.subject(), complete, withoutEntities, size, offset));
+  }
+
   private <R, T> T list(Listing<R> listing, BiFunction<Remit, Listing<R>, T> call) {
     var complete = new Listing<>(listing.permission, listing.options, listing.values.withDefaults(values));
     String scope = listing.permission.type.templates.scopeOf(listing.options.getBelow());

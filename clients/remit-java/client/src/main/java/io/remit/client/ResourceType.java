@@ -136,7 +136,7 @@ public final class ResourceType<R> {
     return new Resource(path.toString(), templates.parents(texts), templates.values(texts), requestValues);
   }
 
-  private @Nullable Object get(R row, String column) {
+  @Nullable Object get(R row, String column) {
     var getter = getters.get(column);
     if (getter == null) {
       throw invalidRow(column, "has no getter: add it to the type with column()");
@@ -145,7 +145,7 @@ public final class ResourceType<R> {
   }
 
   /** Leaves out the columns that are NULL. */
-  private Map<String, String> read(Function<String, @Nullable Object> row, boolean isListed) {
+  Map<String, String> read(Function<String, @Nullable Object> row, boolean isListed) {
     var texts = new HashMap<String, String>();
     templates.kinds.forEach((column, kind) -> {
       Object value = row.apply(column);

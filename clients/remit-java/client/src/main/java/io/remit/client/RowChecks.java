@@ -57,7 +57,8 @@ final class RowChecks {
     return check.inEach(requireNonNull(load(references).get(reference)));
   }
 
-  private Map<RowReference, States> load(List<@Nullable RowReference> references) {
+  /** Returns the states of each reference that is not null. */
+  Map<RowReference, States> load(List<@Nullable RowReference> references) {
     if (remembered.size() > MAX_ROWS) {
       remembered.clear();
     }

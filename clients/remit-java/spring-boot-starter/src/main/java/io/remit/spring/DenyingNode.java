@@ -80,10 +80,23 @@ record DenyingNode(String explanation) implements ClientInterceptor {
     if (request instanceof ExplainRequest) {
       return ExplainResponse.newBuilder().setCause(DenialCause.newBuilder().setCode(REASON).setMessage(explanation)).build();
     }
-    if (request instanceof GetListFilterRequest) {
-      var never = Expression.newBuilder().setOperator(Operator.NEVER);
-      return GetListFilterResponse.newBuilder().setFilter(never).setCandidates(never).build();
+    if (request instanceof GetListFilterRequest list) {
+      return list.hasSearchIndex() ? emptySearchFilter(list.getSearchIndex().getStore()) : emptyFilter();
     }
     throw new RemitException(Status.Code.FAILED_PRECONDITION, REASON, explanation);
+  }
+
+  private static GetListFilterResponse emptyFilter() {
+    var never = Expression.newBuilder().setOperator(Operator.NEVER);
+    return GetListFilterResponse.newBuilder().setFilter(never).setCandidates(never).build();
+  }
+
+  private GetListFilterResponse emptySearchFilter(String store) {
+    String never = switch (store) {
+      case "opensearch" -> "{\"match_none\":{}}";
+      case "qdrant" -> "{\"must\":[{\"has_id\":[]}]}";
+      default -> throw new RemitException(Status.Code.FAILED_PRECONDITION, REASON, explanation);
+    };
+    return GetListFilterResponse.newBuilder().setSearchFilter(never).build();
   }
 }

@@ -7,6 +7,10 @@ import io.remit.client.ListFilter;
 import io.remit.client.Listing;
 import io.remit.client.Permission;
 import io.remit.client.ResourceType;
+import io.remit.client.Search;
+import io.remit.client.SearchFilter;
+import io.remit.client.SearchIndex;
+import io.remit.client.SearchResult;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.util.List;
@@ -60,6 +64,16 @@ record FailedAuthorizer(RuntimeException failure, boolean isShadow) implements A
 
   @Override
   public <R, T extends R, C> List<T> listPage(Listing<R> listing, KeysetPage<R, T, C> page) {
+    throw failure;
+  }
+
+  @Override
+  public SearchFilter searchFilter(Listing<?> listing, SearchIndex index) {
+    throw failure;
+  }
+
+  @Override
+  public <R, H, K, T extends R> List<SearchResult<H, T>> listPage(Listing<R> listing, Search<H, K, T> search, int size, int offset) {
     throw failure;
   }
 

@@ -1,13 +1,19 @@
 package io.remit.spring;
 
+import static java.util.Objects.requireNonNull;
+
 import io.grpc.Status.Code;
 import io.remit.client.Authorizer;
 import io.remit.client.Check;
+import io.remit.client.Listing;
 import io.remit.client.Permission;
 import io.remit.client.RemitException;
 import io.remit.client.ResourceType;
+import io.remit.client.Search;
+import io.remit.client.SearchResult;
 import io.remit.client.internal.RowReference;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -79,6 +85,19 @@ public class RowBinding<T, R> implements SmartInitializingSingleton {
   /** Checks all of the type's permissions on some rows, so that those checks need no call and no query. */
   public final void prefetch(Authorizer authorizer, List<? extends T> rows) {
     authorizer.prefetch(type, rows.stream().map(this::asRow).toList());
+  }
+
+  /** Returns the best hits of a search whose current rows are allowed, like {@link Authorizer#listPage(Listing, Search, int, int)}. */
+  public final <H, K> List<SearchResult<H, T>> listPage(
+      Authorizer authorizer, Listing<R> listing, Search<H, K, T> search, int size, int offset) {
+    var rows = new IdentityHashMap<R, T>();
+    Search<H, K, R> references = search.mapRows(row -> {
+      R reference = asRow(row);
+      rows.put(reference, row);
+      return reference;
+    });
+    List<SearchResult<H, R>> results = authorizer.listPage(listing, references, size, offset);
+    return results.stream().map(result -> new SearchResult<H, T>(result.hit(), requireNonNull(rows.get(result.row())))).toList();
   }
 
   /** Validates the binding. */

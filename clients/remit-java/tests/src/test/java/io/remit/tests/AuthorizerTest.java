@@ -108,11 +108,14 @@ class AuthorizerTest {
     Authorizer authorizer = builder().maxWait(Duration.ofMillis(50)).build();
     assertThat(authorizer.checkMany(List.of(ISSUE_READ.on(issue(2, 1)), ISSUE_READ.on(issue(3, 1))))).containsExactly(true, false);
     assertThat(authorizer.listFilter(ISSUE_READ.below("/ws/2")).tree().getOperator()).isEqualTo(Operator.AND);
+    assertThat(authorizer.listPage(ISSUE_READ.below("/ws/2"), Support.searchFor(issue(2, 1)), 1, 0)).hasSize(1);
     var withForeignParent = ResourceType.builder("t", "/ws/{ws}/t/{id}").parent("/ws/{other}/team/a").permission("issue.read").build();
     assertThat(Stream.<Supplier<?>>of(
             () -> authorizer.check(READ),
             () -> authorizer.check(ISSUE_READ.on(issue(2, 1)).withParent("/ws/1/team/a")),
             () -> authorizer.listFilter(ISSUE_READ.below("/")),
+            () -> authorizer.searchFilter(ISSUE_READ.below("/ws/1"), Support.QDRANT),
+            () -> authorizer.listPage(ISSUE_READ.below("/ws/1"), Support.searchFor(issue(1, 1)), 1, 0),
             () -> authorizer.listFilter(withForeignParent.permission("issue.read").below("/ws/2")),
             () -> authorizer.token("/ws/1"))
         .map(Support::reasonOf)).containsOnly("RELAY_BEHIND");
@@ -226,6 +229,8 @@ class AuthorizerTest {
     assertThat(authorizer.checkMany(List.of(READ, READ.withValue("mfa", false), READ.withValue("mfa", null))))
         .containsExactly(true, false, false);
     assertThat(authorizer.listFilter(ISSUE_READ.below("/ws/1")).tree().getOperator()).isNotEqualTo(Operator.NEVER);
+    assertThat(authorizer.listPage(ISSUE_READ.below("/ws/1"), Support.searchFor(issue(1, 1)), 1, 0)).hasSize(1);
+    assertThat(builder().build().listPage(ISSUE_READ.below("/ws/1"), Support.searchFor(issue(1, 1)), 1, 0)).isEmpty();
     assertThat(builder().build().listFilter(ISSUE_READ.below("/ws/1")).tree().getOperator()).isEqualTo(Operator.NEVER);
   }
 

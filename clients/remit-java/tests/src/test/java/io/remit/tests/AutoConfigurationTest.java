@@ -16,6 +16,7 @@ import io.remit.client.Check;
 import io.remit.client.Database;
 import io.remit.client.Remit;
 import io.remit.client.RemitBuilder;
+import io.remit.client.SearchIndex;
 import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
@@ -24,6 +25,7 @@ import io.remit.spring.Authorizers;
 import io.remit.spring.RemitAutoConfiguration;
 import io.remit.spring.RemitPermissionEvaluator;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -101,6 +103,20 @@ class AutoConfigurationTest {
       assertThat(remit.check(Subject.EVERYONE, check)).isFalse();
       assertThat(authorizer.explain(check).staffOnly().message()).contains("set REMIT_KEY");
       assertThat(reasonOf(() -> remit.transaction().add(Changes.link("/a", "/b")).commit())).isEqualTo("NO_API_KEY");
+    });
+  }
+
+  @Test
+  void withoutAKeyASearchGetsTheFilterOfAUserWithoutAccess(Remit remit) {
+    var keyless = new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(RemitAutoConfiguration.class));
+    keyless.withPropertyValues("remit.require-key=false").run(context -> {
+      Authorizer authorizer = context.getBean(Authorizer.class);
+      var listing = ISSUE_READ.below("/ws/23");
+      for (SearchIndex index : List.of(new SearchIndex("opensearch"), Support.QDRANT)) {
+        assertThat(authorizer.searchFilter(listing, index).json()).isEqualTo(remit.searchFilter(Subject.EVERYONE, listing, index).json());
+      }
+      assertThat(authorizer.listPage(listing, Support.searchFor(issue(23, 1)), 1, 0)).isEmpty();
+      assertThat(reasonOf(() -> authorizer.searchFilter(listing, new SearchIndex("solr")))).isEqualTo("NO_API_KEY");
     });
   }
 

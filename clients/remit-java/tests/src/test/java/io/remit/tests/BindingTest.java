@@ -22,6 +22,7 @@ import io.remit.client.KeysetPage;
 import io.remit.client.Remit;
 import io.remit.client.RemitException;
 import io.remit.client.ResourceType;
+import io.remit.client.Search;
 import io.remit.client.Subject;
 import io.remit.junit.RemitNode;
 import io.remit.junit.RemitTest;
@@ -60,6 +61,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.hibernate.Hibernate;
@@ -652,6 +654,23 @@ class BindingTest {
   }
 
   @Test
+  void aSearchIsDecidedByTheStoredRows() {
+    // Each object claims to be in team 1 of organisation 1. Card 9 does not exist.
+    var search = new Search<Long, Long, Card>(Support.QDRANT, (filter, limit) -> List.of(9L, 3L, 2L, 1L), id -> id,
+        ids -> ids.stream().collect(Collectors.toMap(id -> id, id -> card(id, 1, 1L))));
+    var listing = CARD_READ.below("/org/1");
+    assertThat(cards.listPage(authorizers.of(ADA), listing, search, 9, 0)).map(result -> result.row().getId()).containsExactly(2L, 1L);
+    assertThat(cards.listPage(authorizers.of(ADA), listing.withFixed("team_id", 1), search, 9, 0))
+        .map(result -> result.row().getId()).containsExactly(1L);
+
+    jdbc.execute("UPDATE board_card SET org_id = 7 WHERE id = 1");
+    var moved = new Search<Long, Long, Card>(Support.QDRANT, (filter, limit) -> List.of(1L), id -> id,
+        ids -> Map.of(1L, entities.find(Card.class, 1L)));
+    assertThat(cards.listPage(authorizers.of(TOM), CARD_EDIT.below("/org/7"), moved, 9, 0)).hasSize(1);
+    assertThat(cards.listPage(authorizers.of(TOM), CARD_EDIT.below("/org/1"), moved, 9, 0)).isEmpty();
+  }
+
+  @Test
   void anEntityWithoutABindingFails() throws Exception {
     assertThat(save("/getters", ADA, "{'id': 3, 'orgId': 1, 'title': 'taken'}")).isEqualTo("503");
     assertThat(stored(3)).isEqualTo("2 3 theirs");
@@ -660,7 +679,9 @@ class BindingTest {
     CardWithGetters proxy = transactions.execute(status -> entities.getReference(CardWithGetters.class, 1L));
     for (CardWithGetters card : List.of(entities.find(CardWithGetters.class, 1L), proxy)) {
       var page = new KeysetPage<CardRow, CardWithGetters, Long>(1, null, CardWithGetters::getId, (filter, after, limit) -> List.of(card));
+      var search = new Search<Long, Long, CardRow>(Support.QDRANT, (filter, limit) -> List.of(1L), id -> id, ids -> Map.of(1L, card));
       List<ThrowingCallable> calls = List.of(
+          () -> ada.listPage(CARD_READ.below("/org/1"), search, 1, 0),
           () -> ada.check(CARD_READ.on(card)),
           () -> ada.check(CARD_READ.on(card).withParent("/org/1").expecting(true)),
           () -> ada.require(CARD_READ.onUnsaved(card)),

@@ -95,6 +95,17 @@ class FreshMappingTest {
     assertThat(sent).containsOnly("none");
   }
 
+  /** Like an older node, the mock ignores the index. */
+  @Test
+  void aSearchSendsItAndFailsWithoutASearchFilter() {
+    Authorizer authorizer = remit.authorizer(ANNA, query -> RESULT).build();
+    var listing = ISSUE_READ.below("/ws/1");
+    assertThat(Support.reasonOf(() -> authorizer.searchFilter(listing, Support.QDRANT))).isEqualTo("UNIMPLEMENTED");
+    var search = Support.searchFor(Support.issue(1, 1));
+    assertThat(Support.reasonOf(() -> authorizer.listPage(listing, search, 1, 0))).isEqualTo("UNIMPLEMENTED");
+    assertThat(sent).containsExactly("billing", "billing");
+  }
+
   @Test
   void rejectsAnInvalidValue() {
     for (String value : List.of("Billing", "a,", "a\n", "a".repeat(64))) {

@@ -8,7 +8,10 @@ import com.google.gson.ToNumberPolicy;
 import io.remit.client.Listing;
 import io.remit.client.RemitException;
 import io.remit.client.ResourceType;
+import io.remit.client.Search;
+import io.remit.client.SearchIndex;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -17,6 +20,7 @@ final class Support {
   static final String FILES = "../../testdata/generated/";
   static final String POLICY = FILES + "policy.yaml";
   static final String MAPPING = FILES + "mapping.yaml";
+  static final SearchIndex QDRANT = new SearchIndex("qdrant");
   static final Gson JSON = new GsonBuilder().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE).create();
 
   private Support() {}
@@ -26,6 +30,11 @@ final class Support {
 
   static PlainIssue issue(long workspace, long id) {
     return new PlainIssue(workspace, id, "a", false, null);
+  }
+
+  /** Returns a search that finds one issue. */
+  static Search<Long, Long, PlainIssue> searchFor(PlainIssue issue) {
+    return new Search<>(QDRANT, (filter, limit) -> List.of(issue.getId()), id -> id, ids -> Map.of(issue.getId(), issue));
   }
 
   /** Returns the error's reason, or else the result. */
