@@ -4,7 +4,7 @@
 	lint-clients test-clients test-oldest test-runtimes test-frameworks test-console test-firefox test-example test-adoption test-databases \
 	test-sync-versions test-deploy test-routine test-mapping-broken test-runbooks test-migration-tools test-better-auth test-monitoring \
 	test-backup chart test-helm test-kubernetes test-sign-in test-keycloak test-scim test-proxies test-backstage measure bench \
-	bench-instructions tenants bench-databases bench-sync bench-dev bench-routes
+	bench-instructions tenants bench-databases bench-sync bench-dev bench-routes test-search search-guide-packages
 
 ##@ Build and release
 
@@ -148,8 +148,21 @@ DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3
 test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,1h) -run '$(RUN)' .
 
-test-search: build ## test filters and the search guide in OpenSearch, Qdrant's engine and pgvector (needs micromamba, Python, Node.js and libsqlite3-dev; RUN=TestSearchGuide)
+test-search: build search-guide-packages ## test filters and the search guide in OpenSearch, Qdrant's engine and pgvector (needs micromamba, Python, Node.js and libsqlite3-dev; RUN=TestSearchGuide)
 	scripts/tests/databases/with-search env $(DATABASES) -vet=off -timeout 1h -run '$(or $(RUN),^TestSearch)' .
+
+# The search guide's TypeScript runs with these packages, and with a copy of the SDK.
+search-guide-packages: bin/search-guide/installed
+	$(MAKE) -C clients/remit-typescript dist/index.js
+	rm -rf bin/search-guide/node_modules/@remit-io
+	mkdir -p bin/search-guide/node_modules/@remit-io/client
+	cp -R $(addprefix clients/remit-typescript/,dist package.json) bin/search-guide/node_modules/@remit-io/client
+
+bin/search-guide/installed: $(addprefix scripts/tests/databases/testdata/search/guide/,package.json package-lock.json)
+	mkdir -p $(@D)
+	cp $^ $(@D)
+	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund
+	touch $@
 
 # It leaves out only the tests of list filters, so that a new test of the mapping runs whatever its name. Both versions run even if one fails.
 test-sync-versions: build ## test the mapping on the oldest and newest PostgreSQL (needs pgbouncer, libsqlite3-dev and micromamba; VERSIONS=18 RUN=TestDeploy)
