@@ -81,9 +81,7 @@ func (c *memberChanges) handOverTo(ctx context.Context, servers []raft.Server, t
 	if err != nil {
 		return uuid.Nil, err
 	}
-	// A voter that was just promoted may lack the record. Unless a majority has it, the next leader forgets all bounds, and cannot match
-	// this node's handover of evidence with its gap. That is safe, so a failure does not stop the transfer.
-	_ = c.bounds.sync(ctx)
+	c.shareBounds(ctx)
 	c.log.Info("transferring leadership", "to", best)
 	if err = c.tryHandover(ctx, best); errors.Is(err, errNotLeader) {
 		return uuid.Nil, err
@@ -105,6 +103,18 @@ func (c *memberChanges) handOverTo(ctx context.Context, servers []raft.Server, t
 			return uuid.Nil, fmt.Errorf("leadership was transferred, but no leader has been elected yet: %w", context.Cause(ctx))
 		}
 	}
+}
+
+// shareBounds stores the record of the bounds on a voter that was just promoted. Unless a majority has it, the next leader forgets all
+// bounds, and cannot match this node's handover of evidence with its gap. That is safe, so the transfer keeps most of its time.
+func (c *memberChanges) shareBounds(ctx context.Context) {
+	timeout := roundTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/4)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_ = c.bounds.sync(ctx)
 }
 
 // tryHandover pauses writes, waits until a voter has the whole log, and tells it to campaign. It returns once this node has stopped leading.
