@@ -17,6 +17,8 @@ type Search[H any, K comparable, R any] struct {
 	// It can be called several times, and its hits can be of rows that are not allowed. So it must only return the hits.
 	Find func(ctx context.Context, filter SearchFilter, limit int) ([]H, error)
 	// Key returns the key of a hit's row. Several hits, such as the chunks of a document, can have the same one.
+	//
+	// That row decides whether the hit is shown, so a key must never name another row. Do not take it from a float64, which rounds.
 	Key func(H) K
 	// Load returns the current rows of up to 1,000 keys, without those that are deleted. Read them from your database, never from the index.
 	Load func(ctx context.Context, keys []K) (map[K]R, error)
@@ -91,8 +93,13 @@ func (s *searchSource[H, K, R]) scan(ctx context.Context, filter filterResponse,
 		// Otherwise, a short list does not prove the end: an approximate search can find more with a larger limit.
 		isLastList := limit == maxHits || !filter.isCandidates && allowed == hits
 		hasEnded := hits <= previousHits || hits < limit && isLastList
-		if allowed >= wanted || hasEnded {
+		if allowed >= wanted {
 			return true, nil
+		}
+		if hasEnded {
+			// Find may have a limit of its own, as a hybrid query does. An exact filter then finds more.
+			mayFindMore := filter.isCandidates && hits >= wanted && maxHidden < maxHiddenRows
+			return !mayFindMore, nil
 		}
 		if limit == maxHits && filter.isCandidates {
 			return false, nil
@@ -110,7 +117,8 @@ func (s *searchSource[H, K, R]) scan(ctx context.Context, filter filterResponse,
 }
 
 func (s *searchSource[H, K, R]) incomplete() error {
-	return pageIncomplete("the list filter is too large, and the page is not full after %d hits: fix a column, or narrow the search", maxHits)
+	return pageIncomplete("the list filter is too large, and the page is not full after %d hits: "+
+		"fix a column, or narrow the search or its subtree", maxHits)
 }
 
 // find runs the search, replaces the results with its allowed hits, and returns the number of all hits.

@@ -63,7 +63,7 @@ export class Pager<Row> {
       const { filter, isCandidates } = await filterOrCandidates(this.#session, this.#request, source.format, options);
       this.#options = { ...this.#options, token: filter.token, consistent: false };
       const maxHidden = share > 1 ? part(maxValues, valuesPerCheck) : maxHiddenRows;
-      const page = await source.scan({ filter, isCandidates, maxHidden, check });
+      const page = await source.scan({ filter, isCandidates, isLast: share === 1, maxHidden, check });
       if (page) return page;
     }
     throw source.failure();

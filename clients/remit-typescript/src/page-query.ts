@@ -39,11 +39,6 @@ export class QuerySource<Row> implements PageSource<Required<ListFilter>, Row, R
       const message = `a page needs a query function, and a size of at least 1 (got ${quote(options?.size)})`;
       throw invalid('INCOMPLETE_REQUEST', message);
     }
-    if ('offset' in options && options.offset !== undefined)
-      throw invalid(
-        'INCOMPLETE_REQUEST',
-        'only a search takes an offset: pass the last row of the previous page as after',
-      );
     this.#options = { ...options };
     this.#after = options.after ?? undefined;
   }

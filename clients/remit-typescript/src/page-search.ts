@@ -62,7 +62,7 @@ export class SearchSource<Hit, Key extends SearchKey, Row> implements PageSource
 
   /** Builds the page from the latest hits alone, because an approximate search can reorder them at a larger limit. */
   async scan(round: Round<SearchFilter, Row>): Promise<SearchResult<Hit, Row>[] | undefined> {
-    const { filter, isCandidates, maxHidden } = round;
+    const { filter, isCandidates, isLast, maxHidden } = round;
     const wanted = this.#wanted;
     let limit = Math.min(maxHits, isCandidates ? 2 * wanted : wanted);
     let previousHits = 0;
@@ -72,7 +72,13 @@ export class SearchSource<Hit, Key extends SearchKey, Row> implements PageSource
       // Otherwise, a short list does not prove the end: an approximate search can find more at a larger limit.
       const isConclusive = limit === maxHits || (!isCandidates && allowed.length === hits.length);
       const hasEnded = hits.length <= previousHits || (hits.length < limit && isConclusive);
-      if (allowed.length >= wanted || hasEnded) return allowed.slice(this.#offset, wanted);
+      const page = allowed.slice(this.#offset, wanted);
+      if (allowed.length >= wanted) return page;
+      if (hasEnded) {
+        // find may have a limit of its own, as a hybrid query does. An exact filter then finds more.
+        const mayFindMore = isCandidates && hits.length >= wanted && !isLast;
+        return mayFindMore ? undefined : page;
+      }
       if (limit === maxHits && !isCandidates) throw staleIndex();
       if (limit === maxHits) return undefined;
 
@@ -85,7 +91,8 @@ export class SearchSource<Hit, Key extends SearchKey, Row> implements PageSource
 
   failure(): RemitError {
     return pageIncomplete(
-      `the list filter is too large, and the page is not full after ${maxHits} hits: fix a column, or narrow the search`,
+      `the list filter is too large, and the page is not full after ${maxHits} hits: ` +
+        'fix a column, or narrow the search or its subtree',
     );
   }
 

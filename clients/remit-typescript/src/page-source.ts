@@ -10,6 +10,8 @@ export interface Round<F, Row> {
   readonly filter: F;
   /** Whether the filter also selects rows that are not allowed, because the exact one is too large. */
   readonly isCandidates: boolean;
+  /** Whether no larger filter follows. */
+  readonly isLast: boolean;
   /** After so many hidden rows, a larger filter is cheaper. */
   readonly maxHidden: number;
   /** Returns whether each row is allowed, at the filter's revision or later. */

@@ -64,7 +64,7 @@ for (const [name, count, filterSize, isAllowed, isStale, ids, caps, limits] of [
   ['a stale index', 100, 1, even, true, [2, 4, 6], [4000], [3, 9]],
   ['the end of a stale index', 2, 1, even, true, [2], [4000], [3, 6]],
   ['much access', 100, 300_000, even, false, [2, 4, 6], [4000], [6]],
-  ['the end of the candidates', 5, 300_000, even, false, [2, 4], [4000], [6, 12]],
+  ['few candidates', 2, 300_000, even, false, [2], [4000], [6, 12]],
   ['a larger cap', 2000, 5000, sparse, false, [2, 1501, 1502], [4000, 16_000], [6, 18, 54, 162, 486, 3]],
 ] as const) {
   test(`a search fills the page: ${name}`, async (t) => {
@@ -92,6 +92,13 @@ test('a page comes from the latest hits of a search that reorders them', async (
     [2, 1, 4],
     [8, 3, 6],
   ]);
+});
+
+test('a search with a limit of its own gets a larger filter', async (t) => {
+  const { page, find, caps } = world(t, 2000, 5000, sparse);
+  assert.deepEqual(await page({ find: (where, limit) => find(where, Math.min(limit, 10)) }), [2, 1501, 1502]);
+  assert.deepEqual(caps(), [4000, 16_000]);
+  assert.deepEqual(await world(t, 5, 300_000, even).page(), [2, 4]);
 });
 
 test('hits beyond the limit are not loaded', async (t) => {
@@ -128,7 +135,6 @@ test('mistakes in a search are named', async (t) => {
     { query: () => [] },
     { load: undefined },
     { find: undefined },
-    { find: undefined, query: () => [], offset: 0 },
   ])
     await assert.rejects(page(untyped(options)), { reason: 'INCOMPLETE_REQUEST' });
   for (const wrong of [undefined, 'qdrant', { ...index, field: {} }, { ...index, fields: { id: undefined } }])

@@ -3,7 +3,6 @@
 import json
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
-from functools import cached_property
 from typing import Any, Generic, TypeVar
 
 from ._questions import Json
@@ -34,9 +33,9 @@ class SearchFilter:
     token: str = ""
     """The revision token of the data that was read."""
 
-    @cached_property
+    @property
     def query(self) -> dict[str, Any]:
-        """The parsed form of `json`."""
+        """A new dict with the parsed form of `json`."""
         parsed: Json = json.loads(self.json)
         return parsed
 

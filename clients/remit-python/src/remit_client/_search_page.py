@@ -9,7 +9,7 @@ from ._batches import MAX_PART_QUESTIONS
 from ._core import Core
 from ._errors import InvalidArgumentError, RemitError, ResourceExhaustedError
 from ._list_filter import FilterRequest
-from ._list_page import ColumnsOf, Pager, QueryPager
+from ._list_page import MAX_HIDDEN_ROWS, ColumnsOf, Pager, QueryPager
 from ._questions import Question
 from ._resources import covers, parse
 from ._search import Search, SearchFilter, SearchResult
@@ -64,7 +64,9 @@ class SearchPager(Pager[SearchFilter, R, SearchResult[H, R]]):
             # Otherwise, a short list does not prove the end: an approximate search can find more with a larger limit.
             is_conclusive = limit == MAX_HITS or (not is_candidates and len(results) == len(hits))
             if len(hits) <= previous_hits or (len(hits) < limit and is_conclusive):
-                return True
+                # find may have a limit of its own, as a hybrid query does. An exact filter then finds more.
+                may_find_more = is_candidates and len(hits) >= self._wanted and max_hidden < MAX_HIDDEN_ROWS
+                return not may_find_more
             if limit == MAX_HITS:
                 if is_candidates:
                     return False
@@ -76,7 +78,7 @@ class SearchPager(Pager[SearchFilter, R, SearchResult[H, R]]):
                 return False
 
     def _incomplete(self) -> RemitError:
-        return _too_many_hidden("the list filter is too large", "fix a column, or narrow the search")
+        return _too_many_hidden("the list filter is too large", "fix a column, or narrow the search or its subtree")
 
     def _find(self, where: SearchFilter, limit: int) -> Steps[list[H]]:
         step = Fetch(lambda: self._search.find(where, limit))

@@ -194,6 +194,13 @@ def test_a_larger_filter_replaces_sparse_candidates(remit):
     assert store.limits == [6, 6, 3]
 
 
+def test_a_search_with_a_limit_of_its_own_gets_a_larger_filter(remit):
+    store = Store.of([doc(id) for id in range(1, 600)])
+    exact = DOC.search_filter(remit, "ben", "read", INDEX, below="/ws/1")
+    search = store.search(find=lambda where, _: (store.hits[9::10] if where == exact else store.hits)[:1])
+    assert ids(DOC.list_page(remit, "ben", "read", search, size=1, below="/ws/1", max_values=2560)) == [10]
+
+
 @pytest.mark.parametrize(("max_values", "advice"), [(None, "reindex"), (20, "fix a column")])
 def test_a_page_fails_rather_than_end_early(remit, max_values, advice):
     store = Store([(id, 0) for id in range(10_001)], {10: doc(10)})

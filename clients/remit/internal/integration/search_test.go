@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -96,6 +97,7 @@ func (s scenario) search() {
 	s.staleHits()
 	s.searchLimits()
 	s.approximateSearch()
+	s.searchWithItsOwnLimit()
 	s.incompleteSearch()
 	s.wrongSearches()
 }
@@ -159,6 +161,24 @@ func (s scenario) searchLimits() {
 	first, last := sparse.filters[0], sparse.filters[len(sparse.filters)-1]
 	s.equal([]any{sparse.limits[0], strings.Contains(first, "shared"), strings.Contains(last, "shared")}, []any{4, false, true})
 	s.equal(slices.Concat(sparse.loads...), sparse.hits[:len(slices.Concat(sparse.loads...))])
+}
+
+// The first round's cap is 50 values, and its candidates never have the allowed hit.
+func (s scenario) searchWithItsOwnLimit() {
+	var shares []remit.Change
+	for id := 10; id < 70; id++ {
+		shares = append(shares, remit.Grant{Principal: "anna", Resource: fmt.Sprint("/ws/2/doc/", id), Roles: reader})
+	}
+	s.apply("", shares...)
+	l := &library{rows: map[int]*document{1: {1, 2, nil}, 10: {10, 2, nil}}}
+	best := l.search(1, 0)
+	best.Find = func(_ context.Context, filter remit.SearchFilter, _ int) ([]int, error) {
+		if strings.Contains(string(filter.JSON()), "69") {
+			return []int{10}, nil
+		}
+		return []int{1}, nil
+	}
+	s.equal(s.page(best, remit.Below("/ws/2"), remit.MaxValues(3200)), []int{10})
 }
 
 func (s scenario) approximateSearch() {

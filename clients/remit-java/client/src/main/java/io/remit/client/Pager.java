@@ -18,7 +18,7 @@ final class Pager<R> {
   static final int MAX_BATCH = 1000;
   private static final int TOP_CAP = 256_000;
   private static final int VALUES_PER_CHECK = 8;
-  private static final int MAX_HIDDEN_ROWS = 100_000;
+  static final int MAX_HIDDEN_ROWS = 100_000;
 
   /** Collects the allowed rows of one page, from a query or a search. */
   interface Source<R> {

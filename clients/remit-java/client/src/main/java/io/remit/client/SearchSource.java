@@ -48,8 +48,13 @@ final class SearchSource<R, H, K, T extends R> implements Pager.Source<R> {
       // Otherwise, a short list does not prove the end: an approximate search can find more with a larger limit.
       boolean isLastList = limit == MAX_HITS || (!isCandidates && allowed == hits);
       boolean hasEnded = hits <= previousHits || (hits < limit && isLastList);
-      if (allowed >= wanted || hasEnded) {
+      if (allowed >= wanted) {
         return true;
+      }
+      if (hasEnded) {
+        // The search may have a limit of its own, as a hybrid query does. An exact filter then finds more.
+        boolean mayFindMore = isCandidates && hits >= wanted && maxHidden < Pager.MAX_HIDDEN_ROWS;
+        return !mayFindMore;
       }
       if (limit == MAX_HITS && isCandidates) {
         return false;
@@ -68,7 +73,8 @@ final class SearchSource<R, H, K, T extends R> implements Pager.Source<R> {
 
   @Override
   public String whyIncomplete() {
-    return "the list filter is too large, and the page is not full after " + MAX_HITS + " hits: fix a column, or narrow the search";
+    return "the list filter is too large, and the page is not full after " + MAX_HITS + " hits: "
+        + "fix a column, or narrow the search or its subtree";
   }
 
   List<SearchResult<H, T>> page() {

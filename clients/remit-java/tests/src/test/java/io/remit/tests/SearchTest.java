@@ -147,6 +147,19 @@ class SearchTest {
   }
 
   @Test
+  void aSearchWithALimitOfItsOwnGetsALargerFilter(RemitNode node) {
+    var grants = node.client().transaction();
+    for (int team = 0; team < 60; team++) {
+      grants.add(Changes.grantPermission("user:sharing", "issue.read", "/ws/61/team/" + (team == 0 ? "open" : "t" + team)));
+    }
+    grants.commit();
+    index(10, 10);
+    Search.Finder<Long> best = (filter, limit) -> List.of(filter.json().contains("open") ? 10L : 1L);
+    var capped = new Search<Long, Long, PlainIssue>(QDRANT, best, id -> id, this::load);
+    assertThat(remit.listPage(Subject.of("user:sharing"), READABLE.withMaxValues(3200), capped, 1, 0)).hasSize(1);
+  }
+
+  @Test
   void anApproximateSearchCanReorderItsHitsOrReturnTooFew() {
     index(9, 2);
     var lists = List.of(List.of(2L, 1L, 4L, 6L), List.of(8L, 4L, 3L, 2L, 6L)).iterator(); // the first exceeds its limit
