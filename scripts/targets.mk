@@ -4,7 +4,7 @@
 	lint-clients test-clients test-oldest test-runtimes test-frameworks test-console test-firefox test-example test-adoption test-databases \
 	test-sync-versions test-deploy test-routine test-mapping-broken test-runbooks test-migration-tools test-better-auth test-monitoring \
 	test-backup chart test-helm test-kubernetes test-sign-in test-keycloak test-scim test-proxies test-backstage measure bench \
-	bench-instructions tenants bench-databases bench-sync bench-dev bench-routes test-search search-guide-packages
+	bench-instructions tenants bench-databases bench-search bench-sync bench-dev bench-routes test-search search-guide-packages
 
 ##@ Build and release
 
@@ -304,6 +304,10 @@ tenants: build ## measure the memory of many organisations on one node (TENANTS=
 
 bench-databases: build ## compare list filters with hand-written queries in real databases (needs what test-databases needs; ROWS=100000)
 	REMIT_TEST_ROWS=$(or $(ROWS),1000000) $(WITH_MYSQL) $(DATABASES) -vet=off -timeout 30m -run '$(or $(RUN),TestSpeed)' .
+
+bench-search: build ## compare filtered searches with checking the hits afterwards, in three stores (needs what test-search needs; DOCUMENTS=10000)
+	REMIT_TEST_SEARCH_DOCUMENTS=$(or $(DOCUMENTS),100000) scripts/tests/databases/with-search env $(DATABASES) -vet=off -timeout 90m \
+		-run TestSearchSpeed .
 
 bench-sync: build bin/remit-$(PREVIOUS) $(RELAY:%=bin/remit-%) ## measure the latency, throughput and cost of remit sync (needs postgresql and libsqlite3-dev; RUN=TestMappingCost/idle; RECORDS=1000000; RELAY=36f62952 maps with that release)
 	REMIT_TEST_RELAY=$(RELAY:%=$(CURDIR)/bin/remit-%) REMIT_TEST_AGAINST=$(CURDIR)/bin/remit-$(PREVIOUS) \

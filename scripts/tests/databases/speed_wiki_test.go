@@ -65,12 +65,12 @@ func TestSpeedInAWiki(t *testing.T) {
 }
 
 // awaitLargeLoad also waits for the audit that follows the load, which would disturb the times.
-func (w *wikiRig) awaitLargeLoad() {
+func (s *syncRig) awaitLargeLoad() {
 	const isBusy = `
 		SELECT pending OR (SELECT jsonb_exists(progress, 'former_patterns') FROM remit_sync.mapping_state)
 		FROM remit_sync.freshness()`
-	must(w.t, harness.Retry(w.t.Context(), 10*time.Minute, time.Second, "the load has timed out", func() error {
-		if w.value(isBusy) == "true" {
+	must(s.t, harness.Retry(s.t.Context(), 10*time.Minute, time.Second, "the load has timed out", func() error {
+		if s.value(isBusy) == "true" {
 			return errors.New("the relay is still busy")
 		}
 		return nil
