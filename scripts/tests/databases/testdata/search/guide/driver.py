@@ -29,6 +29,9 @@ remit = agent.remit = Remit(timeout=60)
 in_opensearch.client = counts.client = OpenSearch(os.environ["OPENSEARCH_URL"], timeout=300)
 in_qdrant.client = QdrantClient(os.environ["QDRANT_URL"], timeout=300)
 
+# The session keeps these pages as they were indexed, as that of a long conversation would. The guide's load must not return them so.
+indexed_pages: list[Page] = []
+
 
 def create_indexes() -> None:
     in_opensearch.client.indices.delete(index="pages", ignore_unavailable=True)
@@ -39,10 +42,12 @@ def create_indexes() -> None:
 
 
 def reindex(db: Session, ids: list[int]) -> None:
+    db.expire_all()
     for page in db.scalars(select(Page).where(Page.id.in_(ids))).all():
         chunks = db.scalars(select(Chunk).where(Chunk.page_id == page.id).order_by(Chunk.id)).all()
         in_opensearch.index_page(page, chunks[0].embedding)
         in_qdrant.index_page(page, chunks)
+        indexed_pages.append(page)
     in_opensearch.client.indices.refresh(index="pages")
 
 
@@ -85,7 +90,8 @@ def respond(db: Session, request: dict[str, Any]) -> list[object]:
     return []
 
 
+session = Session(engine, expire_on_commit=False)
 for line in sys.stdin:
-    with Session(engine) as session:
+    with session.begin():
         found = respond(session, json.loads(line))
     print(json.dumps([str(each) for each in found]), flush=True)
