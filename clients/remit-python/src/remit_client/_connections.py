@@ -1,7 +1,7 @@
 """Runs an authorizer's queries with any driver, and leaves the application's transaction as it was."""
 
-from collections.abc import Callable
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from typing import Any, TypeVar
 
 from ._database import Query, _as_tuple, _first_row, _is_engine, _unscoped, in_transaction
@@ -49,12 +49,12 @@ def read_committed(db: Any, query: Query) -> str:
             return read_committed(other, query)
     if is_open:
         raise RuntimeError(_NEEDS_ANOTHER)
-    with closing(db.cursor()) as cursor:
+    with _unprepared(db), closing(db.cursor()) as cursor:
         try:
             cursor.execute("BEGIN; " + _READ_COMMITTED if db.autocommit else _READ_COMMITTED)
             return _value(db, query)
         finally:
-            cursor.execute("ROLLBACK") if db.autocommit else db.rollback()
+            cursor.execute("COMMIT") if db.autocommit else db.commit()  # a rollback drops prepared statements
 
 
 def _configured_isolation(db: Any) -> str:
@@ -69,7 +69,37 @@ def _configured_isolation(db: Any) -> str:
 
 
 def _as_read_committed(connection: Any, query: Query) -> str:
-    return _value(connection.execution_options(isolation_level="READ COMMITTED"), query)
+    """Ask on a connection from SQLAlchemy's pool. It commits, as a rollback drops psycopg's prepared statements."""
+    with _unprepared(connection.connection.driver_connection):
+        if _suits_autocommit(connection) and (result := _at_level("AUTOCOMMIT", connection, query)):
+            return result
+        return _at_level("READ COMMITTED", connection, query)
+
+
+def _at_level(level: str, connection: Any, query: Query) -> str:
+    with connection.execution_options(isolation_level=level).begin():  # until the pool gets the connection back
+        return _value(connection, query)
+
+
+def _suits_autocommit(connection: Any) -> bool:
+    """Autocommit saves two of three round trips, but a listener may prepare each transaction, as with SET LOCAL."""
+    if connection.dialect.driver != "psycopg" or connection.dispatch.begin:
+        return False
+    return _configured_isolation(connection) not in _SNAPSHOT_LEVELS
+
+
+@contextmanager
+def _unprepared(driver: Any) -> Iterator[None]:
+    """Keep psycopg from preparing a statement that would outlive its transaction, which fails behind some poolers."""
+    threshold = getattr(driver, "prepare_threshold", None)
+    if threshold is None:
+        yield
+        return
+    driver.prepare_threshold = None
+    try:
+        yield
+    finally:
+        driver.prepare_threshold = threshold
 
 
 def _in_own_transaction(connection: Any, query: Query) -> str:
@@ -142,6 +172,8 @@ async def _adapted(read: Callable[[Any, T], str], db: Any, query: T) -> str:
 
 
 def _synchronous(db: Any) -> Any:
+    if type(db).__name__ == "ConnectionProxy":  # Django's, which looks up the thread's connection for each attribute
+        db = getattr(db.get_autocommit, "__self__", db)
     db = _unscoped(db)
     if hasattr(db, "__aenter__") or hasattr(db, "sync_engine"):
         raise TypeError(f"{type(db).__name__} is asynchronous: use AsyncAuthorizer")

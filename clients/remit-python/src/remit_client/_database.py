@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping
 from contextlib import closing
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, TypeAlias
 
 Row: TypeAlias = tuple[Any, ...]
@@ -17,7 +18,20 @@ class Query:
     parameters: dict[str, object]
 
     def positional(self) -> tuple[str, list[object]]:
-        return re.sub(r":\w+", "%s", self.sql), [self.parameters[name] for name in re.findall(r":(\w+)", self.sql)]
+        sql, names = _positional(self.sql)
+        return sql, [self.parameters[name] for name in names]
+
+
+@lru_cache(maxsize=64)
+def _positional(sql: str) -> tuple[str, list[str]]:
+    return re.sub(r":\w+", "%s", sql), re.findall(r":(\w+)", sql)
+
+
+@lru_cache(maxsize=64)
+def _text_clause(sql: str) -> Any:
+    from sqlalchemy import text
+
+    return text(sql)
 
 
 def in_transaction(db: Any) -> bool:
@@ -46,9 +60,7 @@ def _first_row(db: Any, query: Query) -> Any:
             return cursor.fetchone()
     if not hasattr(db, "scalars"):
         raise TypeError(f"cannot use a {type(db).__name__}: pass a DB-API connection, or a SQLAlchemy session")
-    from sqlalchemy import text
-
-    return db.execute(text(query.sql), query.parameters).first()
+    return db.execute(_text_clause(query.sql), query.parameters).first()
 
 
 def _as_tuple(row: Any) -> Row:

@@ -188,6 +188,52 @@ def test_a_transaction_sees_later_revocations_but_not_its_own(s, name, level):
         assert reads(s.remit, db) is False
 
 
+PREPARED = "SELECT statement FROM pg_prepared_statements"
+
+
+@pytest.mark.parametrize("default", ["read\\ committed", "serializable"])
+@pytest.mark.parametrize("level", ["AUTOCOMMIT", "READ COMMITTED", "SERIALIZABLE"])
+def test_a_pooled_connection_keeps_its_prepared_statements_and_level(s, level, default):
+    url = s.url.replace("postgresql:", "postgresql+psycopg:")
+    options = {"options": f"-c default_transaction_isolation={default}", "prepare_threshold": 0}
+    pool = sa.create_engine(url, isolation_level=level, pool_size=1, connect_args=options)
+
+    def state():
+        with pool.begin() as db:
+            driver = db.connection.driver_connection
+            return driver.autocommit, driver.isolation_level, driver.prepare_threshold, execute(db, PREPARED).all()
+
+    with pool.begin() as db:
+        execute(db, "SELECT 'of the application'")
+    state()
+    before = state()
+    assert ("SELECT 'of the application'",) in before[-1]
+    with Session(pool) as session:
+        assert [reads(s.remit, db) for db in (session, pool)] == [True, True]
+    assert state() == before
+    pool.dispose()
+
+
+@pytest.mark.parametrize("autocommit", [False, True])
+def test_a_plain_connection_keeps_its_prepared_statements(s, autocommit):
+    with psycopg.connect(s.url, autocommit=autocommit) as db:
+        db.execute("SET default_transaction_isolation = serializable")
+        db.commit()
+        assert reads(s.remit, db, schema="missing") == "FRESHNESS_UNKNOWN"
+        assert db.info.transaction_status == psycopg.pq.TransactionStatus.IDLE
+        db.execute("SELECT 'of the application'", prepare=True)
+        db.commit()
+        assert reads(s.remit, db) is True
+        assert db.execute(PREPARED).fetchall() == [("SELECT 'of the application'",)]
+
+
+def test_a_listener_prepares_the_transaction_of_the_query(s):
+    pool = engine(s.url)
+    sa.event.listen(pool, "begin", lambda db: db.connection.execute("SET LOCAL ROLE pg_monitor"))
+    with pytest.raises(RemitError, match="permission denied"):
+        Authorizer(s.remit, Session(pool), "user:1").check(ISSUE, "issue.read", issue())
+
+
 def test_a_connection_that_returns_text_as_bytes(s):
     with psycopg.connect(s.url, client_encoding="sql_ascii") as db:
         assert [reads(s.remit, db, user=user) for user in ("user:1", "user:2")] == [True, False]
