@@ -67,13 +67,13 @@ class Authorizers:
     def for_job(self, kind: type[A], db: object, subject: Who, tenant: str, values: Mapping[str, object] | None) -> A:
         if is_nobody(subject):
             raise ValueError(f"invalid subject {subject!r}: a job needs a principal, or EVERYONE")
+        require_database(db)
         caller = Caller(is_managed=True, fails_fast=self._fail_fast, not_found=self._not_found)
         return self._create(kind, db, subject, tenant, values, caller)
 
     def _create(
         self, kind: type[A], db: object, subject: Who, tenant: str, values: Mapping[str, object] | None, caller: Caller
     ) -> A:
-        require_database(db)
         authorizer = kind(self._client, db, subject, tenant, values=values, **self._options)
         authorizer._caller = caller
         return authorizer

@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from http import HTTPStatus
+from inspect import Parameter, Signature
 from typing import TYPE_CHECKING, Annotated, Any, Generic, TypeVar, overload
 
 from fastapi import Depends, HTTPException, params
@@ -10,7 +11,14 @@ from starlette.exceptions import HTTPException as StarletteHTTPException
 
 from ._async_authorizer import AsyncAuthorizer
 from ._async_client import AsyncRemit
-from ._authorization import AuthorizerOptions, Authorizers, guard_target, require_flags, set_route_options
+from ._authorization import (
+    AuthorizerOptions,
+    Authorizers,
+    guard_target,
+    require_database,
+    require_flags,
+    set_route_options,
+)
 from ._authorizer import Authorizer
 from ._caller import is_translated, response_status
 from ._client import Remit
@@ -62,30 +70,33 @@ class Authorization(Generic[C]):
         self._authorizers = Authorizers(client, not_found, fail_fast, options)
         self._kind: Any = AsyncAuthorizer if isinstance(client, AsyncRemit) else Authorizer
         self._has_mapping = db is not NO_MAPPING
-        find_subject = _depends("subject", subject)
-        find_db = _constant(db) if isinstance(db, NoMapping) else _depends("db", db)
-        find_tenant = _constant(Template(tenant)) if isinstance(tenant, str) else _depends("tenant", tenant)
-        find_values = _constant(None) if values is None else _depends("values", values)
+        # FastAPI solves a dependency's whole tree in each request, even if it is cached, so constants are left out.
+        self._dependencies = {"_": Depends(translate_errors), "subject": _depends("subject", subject)}
+        self._constants: dict[str, Any] = {}
+        if isinstance(tenant, str):
+            self._constants["tenant"] = Template(tenant)
+        else:
+            self._dependencies["tenant"] = _depends("tenant", tenant)
+        if values is not None:
+            self._dependencies["values"] = _depends("values", values)
+        if isinstance(db, NoMapping):
+            self._constants["db"] = db
+        else:
+            self._dependencies["db"] = _depends("db", db)
 
-        # FastAPI would cache its result, even if the subject's dependency is not cached and returns another user.
-        async def shared(
-            request: HTTPConnection,
-            _: Annotated[None, Depends(translate_errors)],
-            subject: Annotated[Any, find_subject],
-            tenant: Annotated[Any, find_tenant],
-            values: Annotated[Any, find_values],
-            db: Annotated[Any, find_db],
-        ) -> Any:
-            created = request.scope.setdefault("remit.authorizers", {})
-            inputs = (subject, tenant, values, db)
-            earlier_inputs, authorizer = created.get(self, (None, None))
-            if earlier_inputs != inputs:
-                parameters = path_parameters(request) if isinstance(tenant, Template) else {}
-                authorizer = self._authorizers.for_request(self._kind, db, subject, tenant, parameters, values)
-                created[self] = (inputs, authorizer)
-            return authorizer
-
-        self._shared = Depends(shared, use_cache=False)
+    def _authorizer_of(self, request: HTTPConnection, solved: dict[str, Any]) -> Any:
+        """FastAPI's cache would keep an authorizer even if the subject's dependency has returned another user since."""
+        created = request.scope.setdefault("remit.authorizers", {})
+        inputs = self._constants | solved
+        earlier_inputs, authorizer = created.get(self, (None, None))
+        if earlier_inputs != inputs:
+            parameters = path_parameters(request) if isinstance(inputs["tenant"], Template) else {}
+            require_database(inputs["db"])
+            authorizer = self._authorizers.for_request(
+                self._kind, inputs["db"], inputs["subject"], inputs["tenant"], parameters, inputs.get("values")
+            )
+            created[self] = (inputs, authorizer)
+        return authorizer
 
     @property
     def client(self) -> C:
@@ -95,7 +106,9 @@ class Authorization(Generic[C]):
         """Return a dependency whose value is the request's authorizer. The options are those of `requires`."""
         require_flags(anonymous=anonymous, not_found=not_found)
 
-        async def authorizer(found: Annotated[Any, self._shared]) -> Any:
+        @_depending_on(self._dependencies)
+        async def authorizer(request: HTTPConnection, **solved: Any) -> Any:
+            found = self._authorizer_of(request, solved)
             set_route_options(found, anonymous, not_found)
             return found
 
@@ -131,17 +144,18 @@ class Authorization(Generic[C]):
         functions = {"parents": parents, "values": values, "expected": expected}
         needs_parameters = row is None or expected is not None
 
-        async def admitted(authorizer: Annotated[Any, self._shared]) -> Any:
+        @_depending_on(self._dependencies)
+        async def admitted(request: HTTPConnection, **solved: Any) -> Any:
+            authorizer = self._authorizer_of(request, solved)
             set_route_options(authorizer, anonymous, not_found)
             if expected is None or not self._client._shadow:  # otherwise the previous system decides
                 authorizer._caller.require_subject()
             return authorizer
 
-        async def require(
-            request: HTTPConnection,
-            authorizer: Annotated[Any, Depends(admitted)],
-            loaded: Annotated[Any, _constant(None) if row is None else _depends("row", row)],
-        ) -> Any:
+        loading = {} if row is None else {"loaded": _depends("row", row)}
+
+        @_depending_on({"authorizer": Depends(admitted), **loading})
+        async def require(request: HTTPConnection, authorizer: Any, loaded: Any = None) -> Any:
             try:
                 given = path_parameters(request) if needs_parameters else {}
                 options = {name: await call(find, request, **given) for name, find in functions.items() if find}
@@ -214,8 +228,14 @@ def _depends(name: str, dependency: _Dependency) -> Any:
     return Depends(dependency)
 
 
-def _constant(value: object) -> Any:
-    async def constant() -> object:
-        return value
+def _depending_on(dependencies: Mapping[str, Any]) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+    """Make FastAPI call a function with the request, and with the values of these dependencies by their names."""
+    annotations: dict[str, Any] = {"request": HTTPConnection}
+    annotations |= {name: Annotated[Any, dependency] for name, dependency in dependencies.items()}
+    parameters = [Parameter(name, Parameter.KEYWORD_ONLY, annotation=kind) for name, kind in annotations.items()]
 
-    return Depends(constant)
+    def declare(function: Any) -> Any:
+        function.__signature__ = Signature(parameters)
+        return function
+
+    return declare

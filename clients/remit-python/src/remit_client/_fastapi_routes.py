@@ -54,4 +54,5 @@ def _converted(dependant: Dependant, written: dict[str, Any]) -> Iterator[tuple[
         else:
             yield str(field.field_info.validation_alias or field.alias), value
     for dependency in dependant.dependencies:
-        yield from _converted(dependency, written)
+        if dependency.path_params or dependency.dependencies:
+            yield from _converted(dependency, written)
