@@ -41,7 +41,7 @@ AUTHORIZER = {
     r"time\.sleep": "await asyncio.sleep",
     r"with self\._lock": r"async \g<0>",
     r"\bread_(committed|own_rows)\b": r"async_\g<0>",
-    r"    def (?!__init__\(|staleness\(|_values_for\(|_question\(|_review_response\()": "    async def ",
+    r"    def (?!__init__\(|staleness\(|_values_for\(|_questions?\(|_review_response\()": "    async def ",
     r"\basync_read_\w+\(": r"await \g<0>",
     r"\bself\.(_?check|check_path|_explain|_explanation|list_filter|_follow_rows|_vet_for_fixture)\(": r"await \g<0>",
     r"\bself\.(_send|_decide|_ask|_ask_at|_cover|_wait|_begin_list|_client\.[a-z]\w+)\(": r"await \g<0>",

@@ -11,10 +11,10 @@ from functools import cache
 from typing import Any, TypeVar, overload
 
 from ._async_client import AsyncRemit
-from ._attempts import encode
+from ._bound_rows import BoundRows
 from ._caller import Caller
 from ._connections import async_read_committed, async_read_own_rows
-from ._core import batch_fields
+from ._encoded_questions import encode_questions
 from ._errors import RemitError, UnavailableError
 from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision, unexplained_decision
 from ._freshness import Coverage, ReadPoint, RelayState, freshness_unknown, paths_of, scope_of, with_plain_addresses
@@ -69,6 +69,7 @@ class AsyncAuthorizer:
             raise ValueError(f"invalid tenant {tenant!r}: expected a path such as '/ws/1'")
         self._client, self._db, self._subject, self._tenant, self._values = client, db, subject, tenant, values or {}
         self._state = RelayState(subject, schema, wait, allow_stale, max_staleness, allow_standby, client._stale_log)
+        self._rows = BoundRows(self._values)
         self._lock = asyncio.Lock()
         self._caller = Caller()
 
@@ -87,6 +88,11 @@ class AsyncAuthorizer:
         expected: object = NOT_GIVEN,
     ) -> bool:
         """Return whether the user has a permission on a row, like `ResourceType.check`."""
+        if expected is NOT_GIVEN and extra_parents == () and (check := self._rows.check_of(kind, permission, row)):
+            allowed = self._state.decisions[False].get(check)
+            if allowed is not None:
+                self._caller.require_subject()
+                return allowed
         return await self._check(
             lambda: [kind._question(self._subject, permission, row, self._values_for(kind), extra_parents, None)],
             expected,
@@ -123,7 +129,7 @@ class AsyncAuthorizer:
     async def prefetch(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> None:
         """Check all permissions of the type on the rows of a page in one call, so that those checks need none."""
         page = list(rows)  # shadow mode must not hide an error of the application's query
-        await self._send(lambda: kind._questions(self._subject, kind._permissions, page, self._values_for(kind)))
+        await self._send(lambda: self._questions(kind, page))
 
     async def permissions_many(self, kind: ResourceType[R, P, Any], rows: Iterable[R]) -> list[Permissions[P]]:
         """Like `prefetch`, and return the decisions, which are remit's even in shadow mode."""
@@ -281,6 +287,12 @@ class AsyncAuthorizer:
     def _question(self, permission: str, resource: str, parents: Parents, values: Values | None) -> Question:
         return Question(self._subject, permission, resource, parents=parents, values=self._values_for(None, values))
 
+    def _questions(self, kind: ResourceType[R, Any, Any], rows: list[R]) -> list[Question]:
+        """Bind rows whose checks will follow."""
+        questions = kind._questions(self._subject, kind._permissions, rows, self._values_for(kind))
+        self._rows.add(kind, rows, questions)
+        return questions
+
     async def _begin_list(
         self, kind: ResourceType[Any, P, Any] | TableDescription, permission: P
     ) -> tuple[TableDescription, dict[str, Any]]:
@@ -343,11 +355,11 @@ class AsyncAuthorizer:
         """Send the checks that it does not remember, and one whose mismatch a node must record."""
         self._caller.require_subject()
         state = self._state  # which refresh replaces, so that a call in flight adds nothing to the new one
-        if len(state.decisions) > MAX_DECISIONS:
-            state.decisions = {}
-        known, keys = state.decisions, [(encode(batch_fields(q)), is_shadow) for q in questions]
+        if len(state.decisions[is_shadow]) > MAX_DECISIONS:
+            state.decisions[is_shadow] = {}
+        known, keys = state.decisions[is_shadow], encode_questions(questions)
         unknown = {
-            key: replace(q, expected=expected)
+            key: q if expected is None else replace(q, expected=expected)
             for key, q in zip(keys, questions, strict=True)
             if key not in known or expected not in (None, known[key])
         }

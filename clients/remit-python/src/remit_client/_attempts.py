@@ -41,6 +41,7 @@ class Call:
     is_poll: bool = False  # a node holds it, so it must not take a slot from other requests
     is_check: bool = False  # or a list filter: only these show an outage, and fail fast in one
     is_retried: bool = True
+    encoded: str = ""  # further members of the body, as JSON
 
 
 @dataclass(slots=True)
@@ -179,7 +180,7 @@ class Attempts:
         fields = {"project_name": project, **call.fields} if project else call.fields
         if call.method in ("GET", "DELETE"):
             return Request(origin, call.method, url.copy_merge_params(fields) if fields else url, headers)
-        content = encode(fields).encode()
+        content = _body(fields, call.encoded).encode()
         headers["Content-Type"], headers["Content-Length"] = "application/json", str(len(content))
         return Request(origin, call.method, url, headers, content)
 
@@ -194,6 +195,13 @@ def _target_of(node: Node, path: str) -> tuple[Origin, str, httpx.URL]:
 
 
 encode: Callable[[object], str] = json.JSONEncoder(separators=(",", ":")).encode
+
+
+def _body(fields: Json, encoded: str) -> str:
+    if not encoded:
+        return encode(fields)
+    separator = "," if fields else ""
+    return f"{encode(fields).removesuffix('}')}{separator}{encoded}}}"
 
 
 def _read(outcome: Outcome) -> Json | RemitError | NoReply:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from itertools import compress
-from typing import TypeAlias, TypeVar, cast
+from typing import Any, TypeAlias, TypeVar, cast
 from urllib.parse import quote
 
 from ._agreements import REPORT_TIMEOUT, Agreements
@@ -20,6 +20,7 @@ from ._batches import split
 from ._cache import Cache, CachedAnswers
 from ._change_fields import change_fields, stop_fields
 from ._changes import Change, RemoveResource, StopOnResource
+from ._encoded_questions import encode_check, encode_questions, encode_resource
 from ._errors import (
     ConditionWarning,
     FailedPreconditionError,
@@ -114,8 +115,9 @@ class Core:
 
         freshness = self._freshness(token, consistent, mapping)
         if self._cache:
-            asked = _question_fields(about, question.permission, question.resource)
-            [allowed] = yield from self._decide([asked], freshness, ask)
+            asked = encode_check(about, question.permission, question.resource)
+            keys = [asked] if _is_cacheable(question.permission, about.get("parents", ())) else []
+            [allowed] = yield from self._decide([asked], keys, freshness, ask)
         else:
             [allowed], _ = yield from ask([0], freshness)
         return allowed
@@ -129,16 +131,21 @@ class Core:
         mapping: str | None = None,
     ) -> Steps[list[bool]]:
         deadline = self.deadline(timeout)
-        asked = list(map(batch_fields, questions))
+        given = list(questions)
+        asked = encode_questions(given)
 
         def ask(places: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
-            message = yield from self._read(BATCH_CHECK, {"checks": [asked[i] for i in places]}, freshness, deadline)
+            checks = ",".join([asked[i] for i in places])
+            message = yield from self._read(BATCH_CHECK, {}, freshness, deadline, encoded=f'"checks":[{checks}]')
             results = field(message, "results", list)
             if len(results) != len(places):
                 raise unexpected(f"got {len(results)} results for {len(places)} checks")
             return list(map(_allowed_in, results, places)), token_in(message)
 
-        return (yield from self._decide(asked, self._freshness(token, consistent, mapping), ask, lambda i: asked[i]))
+        # A node must see a check that has an expected decision.
+        is_cached = self._cache and all(q.expected is None and _is_cacheable(q.permission, q.parents) for q in given)
+        freshness = self._freshness(token, consistent, mapping)
+        return (yield from self._decide(asked, asked if is_cached else [], freshness, ask))
 
     def filter(
         self,
@@ -176,10 +183,11 @@ class Core:
                 raise unexpected("it contains resources that were not in the request")
             return [uri in allowed for uri in part], token_in(message)
 
-        asked = [_question_fields(about | links, permission, uri) for uri in uris]
-        answers = yield from self._decide(
-            asked, self._freshness(token, consistent, mapping), ask, lambda i: uris[i], about
-        )
+        asked = list(map(encode_resource, uris))
+        is_cached = self._cache and _is_cacheable(permission, links.get("parents", ()))
+        keys = [encode_check(about | links, permission, uri) for uri in uris] if is_cached else []
+        freshness = self._freshness(token, consistent, mapping)
+        answers = yield from self._decide(asked, keys, freshness, ask, encode(about))
         return [item for item, allowed in zip(given, answers, strict=True) if allowed]
 
     def where(
@@ -367,26 +375,20 @@ class Core:
         return self._clock() + (self._timeout + extra if timeout is None else valid_timeout(timeout))
 
     def _decide(
-        self,
-        questions: list[Json],
-        freshness: Freshness,
-        ask: _Ask,
-        item_at: Callable[[int], object] = lambda _: "",
-        common: object = "",
+        self, items: list[str], checks: list[str], freshness: Freshness, ask: _Ask, common: str = ""
     ) -> Steps[list[bool]]:
-        """Answer questions from the cache, and ask the others in parts. Each has `common`, and an item for each."""
-        answers: list[bool | None] = [None] * len(questions)
-        # Check denies an empty permission where the other calls refuse it, so such an answer does not serve them.
-        is_cached = questions and not freshness.consistent and all(q["permission"] for q in questions)
-        is_cached = is_cached and all(len(q.get("parents", ())) <= MAX_CACHED_PARENTS for q in questions)
-        is_cached = is_cached and not any("expected" in q for q in questions)  # a node must see those
-        cache = self._cache.get() if self._cache and is_cached else None
+        """Answer questions from the cache, and ask the others in parts. Each has `common`, and an item for each.
+
+        `checks` has the encoded checks if the cache may serve them, and is empty otherwise.
+        """
+        answers: list[bool | None] = [None] * len(items)
+        cache = self._cache.get() if self._cache and checks and not freshness.consistent else None
         # A decision that was exempt from a lag bound must not serve a call that is not.
-        keys = [freshness.mapping + encode(question) for question in questions] if cache else []
+        keys = [freshness.mapping + check for check in checks] if cache else []
         if cache:
             answers, freshness = cache.get(keys, freshness)
             yield Follow(cache.follow)
-        for places in split([i for i, answer in enumerate(answers) if answer is None], item_at, common):
+        for places in split([i for i, answer in enumerate(answers) if answer is None], items, common):
             results, token = yield from ask(places, freshness)
             for i, allowed in zip(places, results, strict=True):
                 answers[i] = allowed
@@ -395,10 +397,11 @@ class Core:
         return [answer is True for answer in answers]
 
     def _read(
-        self, path: str, fields: Json, freshness: Freshness, deadline: float, method: str = "POST"
+        self, path: str, fields: Json, freshness: Freshness, deadline: float, method: str = "POST", encoded: str = ""
     ) -> Steps[Json]:
+        headers = freshness.mapping_headers()
         call = Call(
-            path, fields | freshness.fields(), method, headers=freshness.mapping_headers(), is_check=path in CHECKS
+            path, fields | freshness.fields(), method, headers=headers, is_check=path in CHECKS, encoded=encoded
         )
         try:
             message = yield from self.send(call, deadline)
@@ -540,17 +543,9 @@ def next_cursor(message: Json) -> str:
     return field(pagination, "next_cursor", str) if pagination.get("next_cursor") else ""
 
 
-def batch_fields(q: Question) -> Json:
-    fields = _question_fields(subject_fields(q.subject, q.values) | parents_field(q.parents), q.permission, q.resource)
-    return fields if q.expected is None else fields | {"expected": q.expected}
-
-
-def _question_fields(about: Json, permission: str, resource: str) -> Json:
-    if not isinstance(resource, str):
-        raise TypeError(
-            f"invalid resource {resource!r}: expected a str such as '/documents/7', or pass key= to filter()"
-        )
-    return {**about, "permission": permission, "resource_uri": resource}
+def _is_cacheable(permission: str, parents: Any) -> bool:
+    # Check denies an empty permission where the other calls refuse it, so such an answer does not serve them.
+    return bool(permission) and len(parents) <= MAX_CACHED_PARENTS
 
 
 def _where_in(pages: list[Json]) -> Where:
@@ -569,9 +564,11 @@ def _description_in(message: Json) -> ResourceDescription:
 
 
 def _allowed_in(result: object, place: int) -> bool:
+    if isinstance(result, dict) and result.get("error") is None:
+        allowed = result.get("allowed")
+        if allowed is True or allowed is False:
+            return allowed
     if error := error_in(result):
         metadata = {**error.metadata, "question": str(place)}
         raise error_of(error.code, error.reason, f"check {place}: {error.message}", metadata)
-    if isinstance(result, dict) and result.get("error") is not None:
-        raise unexpected("a result has a malformed error")
-    return field(result, "allowed", bool)
+    raise unexpected("a result has neither a decision nor an error")

@@ -145,6 +145,7 @@ class _Query:
     def __init__(self, columns: Mapping[str, Any], compiler: Any) -> None:
         self._columns = columns
         self._compiler = compiler
+        self._compiled: dict[str, Any] = {}
         self.params: list[object] = []
 
     def storage(self, column: FilterColumn) -> Storage:
@@ -160,7 +161,9 @@ class _Query:
         return Storage.of_uuid(column.name, sql_type, field.get_db_prep_value(Storage.SAMPLE, connection))
 
     def column(self, name: str) -> str:
-        sql, params = self._compiler.compile(self._columns[name])
+        if name not in self._compiled:
+            self._compiled[name] = self._compiler.compile(self._columns[name])
+        sql, params = self._compiled[name]
         self.params += params
         return str(sql)
 

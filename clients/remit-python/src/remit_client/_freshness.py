@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import IntEnum
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import Any
 
@@ -82,8 +83,8 @@ class RelayState:
     waited: float = field(init=False, default=0)
     staleness: float = field(init=False, default=0.0)
     is_pending: bool = field(init=False, default=False)
-    decisions: dict[tuple[str, bool], bool] = field(init=False, default_factory=dict)
-    """By question, and by whether shadow mode has asked it, whose decisions may be stale."""
+    decisions: dict[bool, dict[str, bool]] = field(init=False, default_factory=lambda: {False: {}, True: {}})
+    """By whether shadow mode has asked, whose decisions may be stale, and then by the encoded check."""
 
     def __post_init__(self) -> None:
         if not re.fullmatch(r"[\w$-]+", self.schema):
@@ -100,7 +101,10 @@ class RelayState:
             raise ValueError("max_staleness cannot be combined with allow_stale, which accepts any staleness")
 
     def covers(self, path: str, needed: Coverage) -> bool:
-        return any(reached >= needed and covers(scope, path) for scope, reached in self.scopes)
+        for scope, reached in self.scopes:  # noqa: SIM110 (a generator takes twice as long, for each row of a page)
+            if reached >= needed and covers(scope, path):
+                return True
+        return False
 
     def recover(self, error: UnavailableError, path: str, needed: Coverage) -> None:
         """Raise the error, unless a query only for new access has failed, as it does once its transaction has ended."""
@@ -200,7 +204,14 @@ def freshness_unknown(cause: Exception, allow_standby: bool) -> UnavailableError
 
 
 def paths_of(questions: Iterable[Question]) -> list[str]:
-    return [path for q in questions for path in (q.resource, *parent_paths(q.parents))]
+    paths: list[str] = []
+    previous = None
+    for q in questions:
+        paths.append(q.resource)
+        if q.parents is not previous:  # the checks of a row share their parents
+            paths += parent_paths(q.parents)
+            previous = q.parents
+    return list(dict.fromkeys(paths))
 
 
 def parent_paths(parents: Iterable[Any]) -> list[str]:
@@ -209,8 +220,13 @@ def parent_paths(parents: Iterable[Any]) -> list[str]:
 
 def scope_of(table: TableDescription, below: str) -> str:
     """Return the part of a list's path that the parents of all its rows share."""
+    return _shared_scope(below, table.resource, *parent_paths(table.parents))
+
+
+@lru_cache(maxsize=1024)
+def _shared_scope(below: str, *templates: str) -> str:
     scope = segments(parse(below, wildcards=True))
-    own, *parents = (segments(re.sub(r":\w+\}", "}", t)) for t in (table.resource, *parent_paths(table.parents)))
+    own, *parents = (segments(re.sub(r":\w+\}", "}", template)) for template in templates)
     while any(len(parent) < len(scope) or parent[: len(scope)] != own[: len(scope)] for parent in parents):
         scope.pop()
     return "/" + "/".join(scope)

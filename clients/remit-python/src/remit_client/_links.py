@@ -105,13 +105,13 @@ def is_missing(parent: object) -> bool:
 
 
 def _link_fields(link: object) -> dict[str, str]:
-    match link:
-        case str():
-            return {"parent_uri": link}
-        case Link() if link.holders_of is not None or link.up_to is not None or link.until is not None:
+    if isinstance(link, str):
+        return {"parent_uri": link}
+    if isinstance(link, Link):
+        if link.holders_of is not None or link.up_to is not None or link.until is not None:
             message = f"invalid parent {link!r}: only a stored link can have limits or expire, so omit it"
             raise InvalidArgumentError("INVALID_LINK", message)
         # A node would apply a link without a resource to every resource of the request.
-        case Link(str(resource), str(parent)) if resource:
-            return {"resource_uri": resource, "parent_uri": parent}
+        if link.resource and isinstance(link.resource, str) and isinstance(link.parent, str):
+            return {"resource_uri": link.resource, "parent_uri": link.parent}
     raise TypeError(f"invalid parent {link!r}: expected a path such as '/folders/3', or a Link of two paths")

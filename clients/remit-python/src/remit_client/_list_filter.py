@@ -21,6 +21,7 @@ NO_CAP = 2**31 - 1
 
 ORDERINGS = {"LESS": "<", "AT_MOST": "<=", "GREATER": ">", "AT_LEAST": ">="}
 
+_COLUMN_TYPES = get_args(ColumnType)
 _VALUE_FORMS = {"BOOL": "(?:true|false)", "DECIMAL": r"-?[0-9]+(?:\.[0-9]+)?"}
 _AS_ZEROS = bytes.maketrans(b"123456789", b"0" * 9)
 
@@ -169,7 +170,7 @@ def _are_of_type(kind: ColumnType, values: tuple[str, ...]) -> bool:
 
 def _column_in(message: Json) -> FilterColumn:
     kind = field(message, "type", str)
-    if kind not in get_args(ColumnType):
+    if kind not in _COLUMN_TYPES:
         raise unknown("column type", kind)
     return FilterColumn(field(message, "name", str), cast(ColumnType, kind))
 

@@ -76,9 +76,11 @@ NOT_GIVEN: Final = object()
 
 def decision_of(expected: object) -> bool | None:
     """Read a decision as an `if` would, so None denies. Reject what is only true by accident."""
+    if expected is NOT_GIVEN:
+        return None
     if inspect.isawaitable(expected) or inspect.isroutine(expected):
         raise TypeError(f"invalid expected {expected!r}: pass its result")
-    return None if expected is NOT_GIVEN else bool(expected)
+    return bool(expected)
 
 
 def as_names(names: Iterable[str]) -> tuple[str, ...]:

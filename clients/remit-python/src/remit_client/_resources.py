@@ -12,7 +12,9 @@ MAX_BYTES = 2048
 MAX_SEGMENTS = 64
 CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f-\x9f]")
 
-_SURROGATE = re.compile("[\ud800-\udfff]")
+SURROGATE = re.compile("[\ud800-\udfff]")
+# Most paths have only printable ASCII, no asterisk, and no segment that starts with a dot.
+_PLAINLY_VALID = re.compile(rf"(?:/(?!\.)[ -)+-.0-~]+){{1,{MAX_SEGMENTS}}}")
 ESCAPES = str.maketrans({"%": "%25", "/": "%2F", "*": "%2A"})
 
 
@@ -50,10 +52,10 @@ def parse(uri: str, *, wildcards: bool = False) -> str:
     """Validate a resource as a node does, and return it without a slash at the end."""
     if not uri.startswith("/"):
         raise invalid_resource(uri, "NOT_ABSOLUTE", "it must start with '/'")
-    if uri == "/":
+    if uri == "/" or (len(uri) <= MAX_BYTES and _PLAINLY_VALID.fullmatch(uri)):
         return uri
     canonical = uri.removesuffix("/")
-    if _SURROGATE.search(canonical):
+    if SURROGATE.search(canonical):
         raise invalid_resource(uri, "NOT_UTF8", "it is not valid Unicode")
     if len(canonical.encode()) > MAX_BYTES:
         raise invalid_resource(uri, "TOO_LONG", f"it exceeds the limit of {MAX_BYTES} bytes")
@@ -94,6 +96,8 @@ def ancestors(uri: str) -> Iterator[str]:
 
 def covers(pattern: str, uri: str) -> bool:
     """Say whether a resource is on a pattern or below it. A wildcard in the resource counts as text."""
+    if uri.startswith(pattern + "/"):
+        return True
     wanted, given = segments(pattern), segments(uri)
     return len(wanted) <= len(given) and all(w in (g, WILDCARD) for w, g in zip(wanted, given, strict=False))
 

@@ -7,12 +7,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import Enum
+from functools import cached_property, partial
 from ipaddress import IPv4Address, IPv6Address
+from operator import attrgetter
 from uuid import UUID, uuid4
 
 from ._errors import InvalidArgumentError
-from ._resources import ESCAPES, parse, segments
+from ._resources import ESCAPES, SURROGATE, parse, segments
 
+_MIN_INT, _MAX_INT = -(2**63), 2**63 - 1
 _MAX_DECIMAL_LENGTH = 60
 _PART = re.compile(r"((?:[^{}]|\{\{|\}\})*)(?:\{(\w+):(\w+)\}((?:[^{}]|\{\{|\}\})*))?")
 _BRACES = re.compile(r"([{}])\1")
@@ -23,11 +26,11 @@ def _matching(value: object, form: str) -> str | None:
 
 
 def _text(value: object) -> str | None:
-    return _matching(value, "[^\ud800-\udfff]*")
+    return value if isinstance(value, str) and not SURROGATE.search(value) else None
 
 
 def _int(value: object) -> str | None:
-    is_int = isinstance(value, int) and not isinstance(value, bool) and -(2**63) <= value < 2**63
+    is_int = isinstance(value, int) and not isinstance(value, bool) and _MIN_INT <= value <= _MAX_INT
     return format(value, "d") if is_int else None
 
 
@@ -84,6 +87,23 @@ class Part:
     kind: str
     suffix: str
 
+    @cached_property
+    def literal_segment(self) -> str:
+        return _as_segment(self.prefix)
+
+    @cached_property
+    def id_type(self) -> type | None:
+        """The type whose values are valid segments as they are written, if the part is only such a column."""
+        return None if self.prefix or self.suffix else {"int": int, "uuid": UUID}.get(self.kind)
+
+
+def _as_segment(text: str | None) -> str:
+    """Return the segment with its slash, or an empty string if it is invalid."""
+    try:
+        return parse("/" + text) if text and "/" not in text else ""
+    except InvalidArgumentError:
+        return ""
+
 
 def parse_part(text: str) -> Part:
     """Parse a text such as `user:{author_id:int}`. Generated code has the kind in every placeholder."""
@@ -102,6 +122,18 @@ def parse_path(template: str) -> list[Part]:
     return list(map(parse_part, segments(template)))
 
 
+def column_reader(parts: Sequence[Part]) -> Callable[[object], tuple[object, ...]]:
+    """Return a function that reads the columns of these parts from a row."""
+    columns = list(dict.fromkeys(part.column for part in parts if part.column))
+    if len(columns) > 1:
+        return attrgetter(*columns)
+    return partial(_read_columns, columns)  # attrgetter would return no tuple
+
+
+def _read_columns(columns: Sequence[str], row: object) -> tuple[object, ...]:
+    return tuple(getattr(row, column) for column in columns)
+
+
 class UnsavedRow:
     """A row with a random value in the last column of its path. A number is negative, unlike those of sequences."""
 
@@ -115,7 +147,7 @@ class UnsavedRow:
         return getattr(self.__row, column)
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class RowReader:
     """One row of a type. It reads only the columns that are asked for."""
 
@@ -151,11 +183,13 @@ class RowReader:
 
     def _segment(self, part: Part) -> str:
         """Return the segment with its slash, or an empty string."""
-        text = self.value(part, escape=part.kind == "escaped")
-        try:
-            return parse("/" + text) if text and "/" not in text else ""
-        except InvalidArgumentError:
-            return ""
+        if not part.column:
+            return part.literal_segment
+        if part.id_type:
+            value = getattr(self.row, part.column, None)
+            if type(value) is part.id_type and (not isinstance(value, int) or _MIN_INT <= value <= _MAX_INT):
+                return f"/{value}"
+        return _as_segment(self.value(part, escape=part.kind == "escaped"))
 
     def _wrong(self, part: Part, problem: str) -> InvalidArgumentError:
         message = f"the column {part.column} of the {self.type} row {problem}"

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from copy import copy
-from dataclasses import replace
 from decimal import Decimal as _Decimal
 from enum import Enum
 from functools import partial
 from ipaddress import IPv4Address, IPv6Address
-from itertools import compress
+from itertools import chain, compress
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, overload
 from uuid import UUID
 
 from ._async_client import AsyncRemit
 from ._client import Remit
+from ._encoded_questions import RowQuestion, row_questions
 from ._errors import InvalidArgumentError, RemitError
 from ._explained_decision import ExplainedDecision, explained_decision, shadow_decision, unexplained_decision
 from ._links import Link, Parents, as_parents
@@ -24,7 +24,7 @@ from ._options import ReadOptions
 from ._questions import NOT_GIVEN, Question, Who, decision_of
 from ._records import Holders
 from ._resources import parse
-from ._rows import RowReader, UnsavedRow, parse_part, parse_path, text_of
+from ._rows import RowReader, UnsavedRow, column_reader, parse_part, parse_path, text_of
 from ._search import Search, SearchFilter, SearchIndex, SearchResult
 
 if TYPE_CHECKING:
@@ -119,8 +119,10 @@ class ResourceType(Generic[R, P, V]):
         self.table = TableDescription(path, parents=links, values=values)
         self._path = parse_path(path)
         ends = [(path, parent) if isinstance(parent, str) else parent for parent in parents]
-        self._links = [(parse_path(child), parse_path(parent)) for child, parent in ends]
+        self._links = [(self._path if child == path else parse_path(child), parse_path(to)) for child, to in ends]
         self._values = {key: parse_part(template) for key, template in self.table.values.items()}
+        paths = [self._path, *chain.from_iterable(self._links)]
+        self._read_columns = column_reader([*chain.from_iterable(paths), *self._values.values()])
         self._permissions = tuple(permissions)
         self._request_kinds = dict(request_values or {})
         self._is_unsaved = False
@@ -510,20 +512,26 @@ class ResourceType(Generic[R, P, V]):
     def _question(
         self, subject: Who, permission: P, row: R, values: V | None, extra_parents: Parents, expected: bool | None
     ) -> Question:
-        [q] = self._questions(subject, [self._declared(permission)], [row], values)
-        return replace(q, parents=(*q.parents, *as_parents(extra_parents)), expected=expected)
+        permission = self._declared(permission)
+        uri, parents, texts = self._bind(row, values)
+        links = (*parents, *as_parents(extra_parents))
+        return RowQuestion(subject, permission, uri, parents=links, values=texts, expected=expected)
 
     def _bind(self, row: R, values: V | None) -> tuple[str, list[Link], dict[str, str | None]]:
         reader = self._reader(row)
         uri = reader.path(self._path)
-        parents = [Link(reader.parent(child), reader.parent(parent)) for child, parent in self._links]
+        parents = [
+            Link(uri if child is self._path else reader.parent(child), reader.parent(parent))
+            for child, parent in self._links
+        ]
         return uri, parents, self._request_values(values) | {k: reader.value(part) for k, part in self._values.items()}
 
     def _questions(self, subject: Who, asked: Sequence[P], rows: Iterable[R], values: V | None) -> list[Question]:
-        bound = (self._bind(row, values) for row in rows)
-        return [
-            Question(subject, p, uri, parents=parents, values=texts) for uri, parents, texts in bound for p in asked
-        ]
+        questions: list[Question] = []
+        for row in rows:
+            uri, parents, texts = self._bind(row, values)
+            questions += row_questions(subject, asked, uri, tuple(parents), texts)
+        return questions
 
     def _by_row(self, count: int, allowed: list[bool]) -> list[Permissions[P]]:
         size = len(self._permissions)
