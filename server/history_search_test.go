@@ -138,6 +138,8 @@ func TestIndexedEventsAgreeWithScan_Long(t *testing.T) {
 	for seed := range searchSeeds() {
 		w, r := newScopedTenants(t), rand.New(rand.NewPCG(seed, 1))
 		callers := []caller{w.rootCaller(), w.key(project, "viewer"), w.keyOf(1)}
+		// With a sensitive permission, opening a resource and starting a principal are escalations.
+		w.log.put(t, &fsm.PutPermission{Scope: w.scope, ID: fsm.ID{0xe5}, Name: "pay", Sensitive: new(true)})
 		w.writeRandom(r, 100)
 		state, indexed := w.store.State(), 0
 		for range 100 {
@@ -150,6 +152,7 @@ func TestIndexedEventsAgreeWithScan_Long(t *testing.T) {
 				Organisation: c.Caller.Organisation, Project: project, Following: r.IntN(3) == 0, Held: map[fsm.ID]bool{tenantRoleID(2): r.IntN(2) == 0},
 				Resource: sometimes("/", "/ws", "/ws/1", "/ws/1/a", "/ws/2/a/b/c"), Role: sometimes("custom@/ws/1", w.role.String()), Key: sometimes("root"),
 			}
+			f.Escalations = r.IntN(5) == 0
 			if principal := sometimes("user1", "user11", "group:team@/ws/1"); principal != "" {
 				f.Principals = []string{principal}
 			}

@@ -34,6 +34,9 @@ func (f *Filter) Query() *fsm.HistoryQuery {
 	if _, isID := fsm.ParseID(f.Permission); isID {
 		subjects = append(subjects, f.addPermission(q.New()))
 	}
+	if f.Escalations && len(subjects) > 0 { // on its own, it comes after the filters below, which usually find less
+		subjects = append(subjects, q.New().Escalations())
+	}
 	switch {
 	case len(subjects) > 1:
 		return f.addStopsOfEveryone(f.addHeld(q.Both(subjects[0], subjects[1])))
@@ -45,6 +48,8 @@ func (f *Filter) Query() *fsm.HistoryQuery {
 		return q.OnBehalfOf(f.OnBehalfOf)
 	case f.Reviews:
 		return q.Unscoped(fsm.TypeReview)
+	case f.Escalations:
+		return q.Escalations()
 	}
 	return nil
 }
@@ -122,6 +127,7 @@ func (v *Viewer) query(f *Filter) *fsm.HistoryQuery {
 	if v.audits(&grant) {
 		return allowed.Query()
 	}
+	allowed.Escalations = false // they include changes of keys and admin permissions
 	if allowed.Key, allowed.OnBehalfOf = "", ""; v.mayRead(&grant) {
 		return allowed.Query()
 	}

@@ -28,6 +28,7 @@ const (
 	keyOn                           // the resource or the scope
 	keyBelow                        // each path above that, and on or above the parent of a link
 	keyType                         // the type of a record that is not a grant, and whether its name has a scope
+	keyEscalation
 	// These keys describe whole entries.
 	keyCauseOn
 	keyCauseBelow
@@ -236,6 +237,8 @@ func (x *EntryIndexer) addChange(data []byte) {
 			x.add(keyPrincipal, text)
 		case changeURI:
 			x.addPath(keyOn, keyBelow, text, 0)
+		case changeEscalation:
+			x.add(keyEscalation, nil)
 		case changeKept:
 			x.addKept(text)
 		case changePermission, changeRemoved, changeRole, changeExcluded:

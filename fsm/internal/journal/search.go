@@ -156,6 +156,9 @@ func (q *HistoryQuery) Scoped(types ...RecordType) *HistoryQuery {
 	return q
 }
 
+// Escalations adds the changes that are marked as escalations.
+func (q *HistoryQuery) Escalations() *HistoryQuery { return q.add(keyEscalation, "") }
+
 // Organisations adds the changes of all organisations' own records.
 func (q *HistoryQuery) Organisations() *HistoryQuery {
 	return q.addKey(keySalt(0).key(keyOrganisation, nil))

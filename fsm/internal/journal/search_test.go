@@ -38,6 +38,9 @@ func queriesFor(e *journal.Entry, c *journal.Change) map[string]*journal.History
 	for _, r := range c.Grant.Roles {
 		all["uses"], all["role name"] = q.New().Uses(r.ID), q.New().RoleName(r.Name)
 	}
+	if c.Escalation {
+		all["escalation"] = q.New().Escalations()
+	}
 	if c.Type == journal.TypeMembership {
 		all["members"] = q.New().Members(c.Name)
 	}
