@@ -295,3 +295,8 @@ func NewProvider(organisation ID, settings ProviderSettings) *Provider {
 
 // ParseScope validates the scope of a role or group, and returns its canonical URI.
 func ParseScope(text string) (string, error) { return project.ParseScope(text) }
+
+// Heirs returns the linked resources in a subtree on which anybody may inherit a permission.
+func Heirs(uri string, requested *RequestLinks, wanted *Permission) *Descendants {
+	return project.Heirs(uri, requested, wanted)
+}

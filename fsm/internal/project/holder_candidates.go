@@ -142,7 +142,8 @@ func (l *holderPage) granteesOf(t Term, at string, withUsers bool) iter.Seq[inde
 		}
 		return index.Grant{}
 	})
-	inherited := p.InheritedGrantees(Inheritance{URI: uri, Requested: l.Subject.Parents, Below: below}, Grantee{})
+	heirs := Heirs(uri, l.Subject.Parents, t.Permission)
+	inherited := p.InheritedGrantees(Inheritance{URI: uri, Requested: l.Subject.Parents, Below: below, Heirs: heirs}, Grantee{})
 	if closed := p.ClosedAbove(uri); t.Permission == nil && closed != "" && l.hasRequirements() { // which can be checked above it
 		near = base.Chained(near, l.inheritedAbove(closed))
 	}

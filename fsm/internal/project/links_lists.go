@@ -80,6 +80,8 @@ type Inheritance struct {
 	Holders []string
 	// Expands, if set, says whether the members of a group follow its grant.
 	Expands func(index.Grant) bool
+	// Heirs, if set, lets a list with Below skip the resources that cannot inherit its permission. It is the result of Heirs.
+	Heirs *Descendants
 }
 
 // InheritedGrantees continues GranteesNear with the grants that apply only through links, starting after the given one. Each resource ends
@@ -89,12 +91,22 @@ func (p *Project) InheritedGrantees(in Inheritance, after Grantee) iter.Seq[Gran
 		if after.InheritedOn != "" && after.Principal != "" && !p.granteesOn(&in, after, yield) {
 			return
 		}
-		for on := range p.LinkedWithin(in.URI, in.Requested, after.InheritedOn) {
+		for on := range p.inheriting(&in, after.InheritedOn) {
 			if on != in.URI && (!in.Below || in.FromOutside && in.URI == "/") || !p.granteesOn(&in, Grantee{InheritedOn: on}, yield) {
 				return
 			}
 		}
 	}
+}
+
+// inheriting yields the resources whose inherited grants a list examines. A redacted list skips none: whether it says that it is redacted
+// must not depend on the hidden grants.
+func (p *Project) inheriting(in *Inheritance, after string) iter.Seq[string] {
+	isRedacted := p.redaction != nil && !p.redaction.MayRead("/")
+	if in.Heirs == nil || !in.Below || isRedacted {
+		return p.LinkedWithin(in.URI, in.Requested, after)
+	}
+	return in.Heirs.After(p, after)
 }
 
 // granteesOn yields the remaining grantees that one resource inherits, and reports whether to continue.
@@ -168,7 +180,9 @@ type Descendants struct {
 	Wanted  *Permission // nil stands for any
 	// IsReused says that later pages reuse the result, which justifies a longer search.
 	IsReused bool
-	found    *descendants
+
+	isOfAnybody bool // see Heirs
+	found       *descendants
 }
 
 // descendants never change, so the pages of a list can share them.
@@ -226,6 +240,9 @@ func (d *Descendants) Reuse(result any) { d.found = result.(*descendants) }
 const maxLookedPerPage = 20_000
 
 func (d *Descendants) find(p *Project) *descendants {
+	if d.isOfAnybody {
+		return d.findHeirs(p)
+	}
 	if p.links.HasLimited() {
 		p = p.WithRestrictionsOf(d.Subject, d.Wanted)
 	}

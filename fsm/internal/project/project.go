@@ -266,6 +266,9 @@ func (p *Project) AllPrincipals(after string) iter.Seq[string] {
 	return p.grants.Principals(after)
 }
 
+// HasGrants reports whether a principal is one of AllPrincipals.
+func (p *Project) HasGrants(principal string) bool { return p.grants.Has(principal) }
+
 // HoldsAnything reports whether one of AllPrincipals has any permission or role that still exists.
 func (p *Project) HoldsAnything(principal string) bool {
 	if !p.sweep.isRunning() && p.deletions == nil && !p.hasDeletedGroups() {

@@ -141,12 +141,16 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		if req.ExpandGroups {
 			inherited.Expands = func(g index.Grant) bool { return v.Project.StoredGrant(g.Principal, g.Pattern, wanted).HoldsAnything() }
 		}
+		inherited.Heirs = fsm.Heirs(uri, of.Parents, wanted)
 		from := holdersOf(v, of, uri, wanted, nil, func(g fsm.Grantee) (isAsked bool) {
 			isExpanded := req.ExpandGroups && fsm.IsGroup(g.Principal) && hasMembers(v, g.Principal)
 			return !g.Again && !isExpanded && (req.IncludeBelow || g.InheritedOn != "" || index.Covers(g.Grant.Pattern, uri)) && actorMay(g.Principal)
 		}, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
 			return rpc.Concat(v.Project.GranteesNear(uri, req.IncludeBelow, req.ExpandGroups, wanted, after), v.Project.InheritedGrantees(inherited, after))
 		})
+		if inherited.Heirs != nil {
+			from.Survey = inherited.Heirs
+		}
 		if from = named.after(from); role != nil {
 			from.Keep = grantedRole(role, uri, from.Keep)
 		}
