@@ -67,6 +67,11 @@ func newFolder() *folder { return &folder{appearance: appearance()} }
 // fold returns bytes that stand until its next call.
 func (f *folder) fold(text string) []byte {
 	f.folded = f.folded[:0]
+	return f.extend(text)
+}
+
+// extend is fold for a text that continues the last one.
+func (f *folder) extend(text string) []byte {
 	for _, r := range text {
 		if int(r) < len(f.appearance) && f.appearance[r] != hasParts {
 			f.add(f.appearance[r])

@@ -254,7 +254,7 @@ func (r *review) principals() {
 			continue
 		}
 		done[who.Name] = true
-		found, err := r.access.Search(r.ctx, &accessv1.SearchRequest{ProjectName: r.c.Project, Search: strings.TrimPrefix(who.Name, fsm.GroupPrefix)})
+		found, err := r.access.Search(r.ctx, &accessv1.SearchRequest{ProjectName: r.c.Project, Search: who.Name, LookAlikesOnly: true})
 		known := slices.Concat(found.GetPrincipals(), found.GetGroups())
 		if err != nil || slices.Contains(known, who.Name) {
 			continue

@@ -206,7 +206,7 @@ func eachUnknown(c *api.Connection, cmd *cobra.Command, scope string, names []st
 		case scope != "" && !isPath:
 			known, _, _ = inScope(ctx, name, nil)
 		default:
-			found, _ := c.Access().Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
+			found, _ := c.Access().Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name, LookAlikesOnly: !isPath})
 			known = slices.Concat(found.GetPrincipals(), found.GetGroups(), found.GetResourceUris())
 		}
 		if !slices.Contains(known, name) {

@@ -104,7 +104,7 @@ case. Requires permission to list principals, which the viewer admin role has.`,
 func mistakenForID(c *api.Connection, cmd *cobra.Command, id string) string {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	found, _ := c.Access().Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: id})
+	found, _ := c.Access().Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: id, NamedPrincipalsOnly: true})
 	words := func(text string) string { return " " + strings.ToLower(text) + " " }
 	var meant []string
 	for _, p := range found.GetNamedPrincipals() {

@@ -3507,9 +3507,15 @@ type SearchRequest struct {
 	TenantsOnly bool `protobuf:"varint,6,opt,name=tenants_only,json=tenantsOnly,proto3" json:"tenants_only,omitempty"`
 	// With tenants_only: if no display name is the search string, return the tenants whose display
 	// name contains it.
-	PartialNames  bool `protobuf:"varint,7,opt,name=partial_names,json=partialNames,proto3" json:"partial_names,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	PartialNames bool `protobuf:"varint,7,opt,name=partial_names,json=partialNames,proto3" json:"partial_names,omitempty"`
+	// Return only the principals and groups whose whole name is the search string or looks like it.
+	// This does not read all principals of the project. Ignored with tenant or tenants_only.
+	LookAlikesOnly bool `protobuf:"varint,8,opt,name=look_alikes_only,json=lookAlikesOnly,proto3" json:"look_alikes_only,omitempty"`
+	// Return only the named_principals whose display name matches. Ignored with tenant, tenants_only
+	// or look_alikes_only.
+	NamedPrincipalsOnly bool `protobuf:"varint,9,opt,name=named_principals_only,json=namedPrincipalsOnly,proto3" json:"named_principals_only,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SearchRequest) Reset() {
@@ -3587,6 +3593,20 @@ func (x *SearchRequest) GetTenantsOnly() bool {
 func (x *SearchRequest) GetPartialNames() bool {
 	if x != nil {
 		return x.PartialNames
+	}
+	return false
+}
+
+func (x *SearchRequest) GetLookAlikesOnly() bool {
+	if x != nil {
+		return x.LookAlikesOnly
+	}
+	return false
+}
+
+func (x *SearchRequest) GetNamedPrincipalsOnly() bool {
+	if x != nil {
+		return x.NamedPrincipalsOnly
 	}
 	return false
 }
@@ -10877,7 +10897,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1b\n" +
 	"\x06mapped\x18\x04 \x01(\bH\x01R\x06mapped\x88\x01\x01B\b\n" +
 	"\x06_untilB\t\n" +
-	"\a_mapped\"\xff\x01\n" +
+	"\a_mapped\"\xdd\x02\n" +
 	"\rSearchRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12=\n" +
@@ -10885,7 +10905,9 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\tR\x05token\x12\x16\n" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12!\n" +
 	"\ftenants_only\x18\x06 \x01(\bR\vtenantsOnly\x12#\n" +
-	"\rpartial_names\x18\a \x01(\bR\fpartialNames\"\x99\x03\n" +
+	"\rpartial_names\x18\a \x01(\bR\fpartialNames\x12(\n" +
+	"\x10look_alikes_only\x18\b \x01(\bR\x0elookAlikesOnly\x122\n" +
+	"\x15named_principals_only\x18\t \x01(\bR\x13namedPrincipalsOnly\"\x99\x03\n" +
 	"\x0eSearchResponse\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x01 \x03(\tR\n" +

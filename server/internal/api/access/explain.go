@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/proto"
 
@@ -159,33 +157,6 @@ func permissionNames(c *rpc.Call, v convert.View) iter.Seq[string] {
 	}
 }
 
-// principalsLike yields the principals that may have been meant: those of the tenant that has the resource or, if there is none, those
-// whose names begin as the given one, in lower or upper case.
-func principalsLike(v convert.View, name, uri string) iter.Seq[string] {
-	if scope := v.Project.ScopeAbove(uri); scope != "" {
-		return func(yield func(string) bool) {
-			v.Project.PrincipalsIn(scope)(func(principal string) bool { return principal == fsm.Everyone || yield(principal) })
-		}
-	}
-	first, _ := utf8.DecodeRuneInString(strings.TrimSpace(lookalike.Fold(name)))
-	beginnings := []string{name[:min(len(name), 1)], string(first)[:1], string(unicode.ToUpper(first))[:1]}
-	return func(yield func(string) bool) {
-		for i, beginning := range beginnings {
-			if slices.Contains(beginnings[:i], beginning) {
-				continue
-			}
-			for principal := range v.Project.AllPrincipals(beginning) {
-				if !strings.HasPrefix(principal, beginning) {
-					break
-				}
-				if principal != fsm.Everyone && !yield(principal) {
-					return
-				}
-			}
-		}
-	}
-}
-
 // similar returns those of the names that may have been meant, as far as it is worth looking.
 func similar(w *rpc.Work, name string, names iter.Seq[string]) []string {
 	distances, typo, before := map[string]int{}, lookalike.NewTypo(name), w.Used()
@@ -260,7 +231,7 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 	d.BlockingLink = e.blockingLinkMessage(c, v, why.BlockingLink)
 	e.addEvidence(c, v, why)
 	if e.isUnknown {
-		d.SimilarPrincipals = withOtherLetters(similar(w, who.Principal, principalsLike(v, who.Principal, uri)), who.Principal)
+		d.SimilarPrincipals = withOtherLetters(similar(w, who.Principal, principalsLike(w, v.Project, who.Principal, uri)), who.Principal)
 	}
 	e.giving = giving(v, uri, wanted)
 	for _, role := range e.giving[1:] {

@@ -16,6 +16,7 @@ import (
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // ListPrincipalsWithAccess is ListHolders for one resource, sorted by principal. Its clients have no way to show everyone, so it omits
@@ -123,7 +124,7 @@ func (q *principalQuery) scan(w *window[entry]) {
 func (q *principalQuery) scanMembers(w *window[entry], group, first string) {
 	seen := map[string]bool{group: true}
 	for queue := []string{group}; len(queue) > 0 && w.work.Spend(2*seekSteps); queue = queue[1:] {
-		for member := range q.Project.Members(queue[0], justBefore(first)) {
+		for member := range q.Project.Members(queue[0], lookalike.JustBefore(first)) {
 			if e := (entry{member, group}); w.endsBefore(e.key()) || !w.offer(e.key(), e) {
 				break
 			}
@@ -142,7 +143,7 @@ func (q *principalQuery) scanMembers(w *window[entry], group, first string) {
 // holders yields the principals with a grant on exactly this pattern, from one on.
 func (q *principalQuery) holders(pattern, first string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		after := fsm.Grantee{Grant: index.Grant{Principal: justBefore(first), Pattern: pattern}}
+		after := fsm.Grantee{Grant: index.Grant{Principal: lookalike.JustBefore(first), Pattern: pattern}}
 		for g := range q.Project.GranteesNear("/", true, false, q.wanted, after) {
 			if g.Grant.Pattern != pattern || g.Principal != fsm.Everyone && !yield(g.Principal) {
 				return

@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // ListAccess is ListResources for clients that know neither conditions nor closed resources. Roles with conditions count as in a check
@@ -141,7 +142,7 @@ func (q scopeQuery) scan(w *window[fsm.Grantee]) {
 			if !w.work.Spend(seekSteps) {
 				return
 			}
-			for g := range q.Project.GrantsOf(alone, q.under, q.wanted, index.Grant{Principal: holder, Pattern: justBefore(from)}) {
+			for g := range q.Project.GrantsOf(alone, q.under, q.wanted, index.Grant{Principal: holder, Pattern: lookalike.JustBefore(from)}) {
 				grantee, key := fsm.Grantee{Principal: q.who.Principal, Grant: g}, "" // which no window takes
 				if index.ReachesBelow(g.Pattern, q.under) {
 					key = q.keyOf(grantee)

@@ -41,6 +41,12 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 			return nil, err
 		}
 		f.findInTenant(v, tenant, req.Search, resp)
+	case req.LookAlikesOnly:
+		f.findLookAlikes(v, req.Search, resp)
+	case req.NamedPrincipalsOnly:
+		if w.Call.MaySee("principal.list") {
+			resp.NamedPrincipals = f.findNamedPrincipals(v.Project, nil)
+		}
 	default:
 		f.findInProject(v, req, resp)
 	}
@@ -59,15 +65,7 @@ func (f *finder) findInProject(v convert.View, req *accessv1.SearchRequest, resp
 	f.path, scope = pathInScope(v.Project, req.Search)
 	f.onlyPrefix = scope != ""
 	if c.MaySee("principal.list") {
-		isPerson := func(name string) bool { return !fsm.IsGroup(name) }
-		resp.Principals = f.find(req.Search, v.Project.Principals, isPerson)
-		if c.MaySee("principal.assignment.list", "principal") { // members may have no grants of their own
-			for _, member := range f.find(req.Search, v.Project.GroupMembers, isPerson) {
-				if len(resp.Principals) < MaxFound && !slices.Contains(resp.Principals, member) {
-					resp.Principals = append(resp.Principals, member)
-				}
-			}
-		}
+		resp.Principals = f.findPrincipals(func(all lookalike.Sorted) []string { return f.find(req.Search, all, isPerson) }, v.Project)
 		if req.Search[0] != '/' {
 			resp.NamedPrincipals = f.findNamedPrincipals(v.Project, resp.Principals)
 		}
@@ -121,7 +119,7 @@ func (f *finder) mayGoOn(before, steps int) bool {
 // all others.
 func (f *finder) find(text string, from func(after string) iter.Seq[string], keep func(name string) bool) (found []string) {
 	before := f.Used()
-	starts := []string{justBefore(text)}
+	starts := []string{lookalike.JustBefore(text)}
 	if text != "" && !f.onlyPrefix {
 		starts = append(starts, "")
 	}
@@ -148,15 +146,6 @@ func keepAll(string) bool { return true }
 // namesOf turns a list of records into one of their names.
 func namesOf[T any](list func(string) iter.Seq[T], name func(T) string) func(string) iter.Seq[string] {
 	return func(text string) iter.Seq[string] { return rpc.Map(list(text), name) }
-}
-
-// justBefore returns what comes before a text, and after all names that do. No name contains the byte 0xff.
-func justBefore(text string) string {
-	if text == "" {
-		return ""
-	}
-	last := len(text) - 1
-	return text[:last] + string([]byte{text[last] - 1, 0xff})
 }
 
 // resourcesNamed yields the resources that match, each up to the segment that does, if it is one.

@@ -22,11 +22,7 @@ func (f *finder) findInSubtrees(v convert.View, text string, resp *accessv1.Sear
 		}
 		return c.Caller.Subtrees(p, right)
 	}
-	if uris := subtrees("principal.list"); len(uris) > 0 {
-		resp.Groups = f.findIn(uris, keepAll, func(uri string) iter.Seq[string] { return rpc.Map(p.GroupsIn(uri, ""), convert.GroupName) })
-		uris = slices.DeleteFunc(uris, func(uri string) bool { return !c.Caller.HoldsWithin(p, "principal.assignment.list", uri) })
-		resp.Principals = f.findIn(uris, func(name string) bool { return !fsm.IsGroup(name) && name != fsm.Everyone }, p.PrincipalsIn)
-	}
+	f.findPrincipalsInSubtrees(v, subtrees("principal.list"), resp)
 	if uris := subtrees("role.list"); len(uris) > 0 {
 		isUsable := c.UsableRoles(v)
 		resp.Roles = f.findIn(append(uris, ""), func(name string) bool {
@@ -37,6 +33,17 @@ func (f *finder) findInSubtrees(v convert.View, text string, resp *accessv1.Sear
 	if len(subtrees("permission.list")) > 0 {
 		resp.Permissions = f.find(text, namesOf(p.Permissions, convert.PermissionName), c.UsablePermissions())
 	}
+}
+
+// findPrincipalsInSubtrees finds the groups and principals that belong to some subtrees.
+func (f *finder) findPrincipalsInSubtrees(v convert.View, uris []string, resp *accessv1.SearchResponse) {
+	if len(uris) == 0 {
+		return
+	}
+	c, p := f.Call, v.Project
+	resp.Groups = f.findIn(uris, keepAll, func(uri string) iter.Seq[string] { return rpc.Map(p.GroupsIn(uri, ""), convert.GroupName) })
+	uris = slices.DeleteFunc(uris, func(uri string) bool { return !c.Caller.HoldsWithin(p, "principal.assignment.list", uri) })
+	resp.Principals = f.findIn(uris, func(name string) bool { return !fsm.IsGroup(name) && name != fsm.Everyone }, p.PrincipalsIn)
 }
 
 // findIn is find for the names in some subtrees, which come in no order.
