@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/remit-io/remit/internal/cli/profiling"
+	_ "github.com/remit-io/remit/internal/cli/startup" // postpones the first garbage collection
 	"github.com/remit-io/remit/internal/command/root"
 )
 

@@ -21,15 +21,14 @@ func LeaveHeadroom(memory uint64) {
 	if memory > 0 {
 		room = min(room, memory/8)
 	}
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	percent := 100
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gogc:percent"}}
 	var collected func(struct{})
 	collected = func(struct{}) {
-		metrics.Read(live)
-		wanted := int(max(100, room*100/max(live[0].Value.Uint64(), 4<<20)))
+		metrics.Read(samples)
+		wanted := int(max(100, room*100/max(samples[0].Value.Uint64(), 4<<20)))
+		percent := int(samples[1].Value.Uint64())         // which package startup sets too
 		if wanted < percent*3/4 || wanted > percent*5/4 { // each change stops the world
-			percent = wanted
-			debug.SetGCPercent(percent)
+			debug.SetGCPercent(wanted)
 		}
 		runtime.AddCleanup(new([64]byte), collected, struct{}{})
 	}

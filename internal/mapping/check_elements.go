@@ -2,12 +2,12 @@ package mapping
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // doubtfulBits describes the names of a mask's bits that the rule takes for permissions, although no policy defines them.
@@ -31,7 +31,7 @@ func (c ruleCheck) doubtfulBits() (all []string) {
 	return all
 }
 
-var anyOfOperator = regexp.MustCompile(`^\s*\S+\s+(with)?in\s+$`)
+var anyOfOperator = lazyregexp.New(`^\s*\S+\s+(with)?in\s+$`)
 
 // doubtfulArrays describes the conditions that are probably meant for any element of an array, but must hold for each.
 func (c ruleCheck) doubtfulArrays() (all []string) {

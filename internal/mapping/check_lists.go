@@ -2,11 +2,11 @@ package mapping
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // listRace describes how a list can miss the rule's restriction, or returns "".
@@ -30,7 +30,7 @@ func (c ruleCheck) listRace() string {
 }
 
 // testsPresence matches a condition that only skips the rows without a parent.
-var testsPresence = regexp.MustCompile(`(?i)^\s*[\w."]+_?id"?\s+is\s+not\s+null\s*$`)
+var testsPresence = lazyregexp.New(`(?i)^\s*[\w."]+_?id"?\s+is\s+not\s+null\s*$`)
 
 // bypassedLink describes a conditional link that hides no row, or returns "". That is what replacing a close leaves if the grants stay above
 // the rows.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/remit-io/remit/internal/client/catalogue"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/server/conditions"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // This file validates one template at a time: it renders sample values, and runs the validation that real rows get.
@@ -73,7 +73,7 @@ func (c ruleCheck) samples(s slot, p part, extra []string) []string {
 }
 
 // fragment matches a placeholder that is only a part of a word.
-var fragment = regexp.MustCompile(`[\pL\pN_.:/+@}-]\{|\}[\pL\pN_.:/+@-]`)
+var fragment = lazyregexp.New(`[\pL\pN_.:/+@}-]\{|\}[\pL\pN_.:/+@-]`)
 
 // hasFragment reports whether a column has a piece of an operand or of a time, as in "ip within {network}.0/24". No list of samples covers
 // all such pieces, so the template may work although all samples fail.

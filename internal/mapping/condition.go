@@ -4,12 +4,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/conditions"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A value must not change what a condition means. So the template is parsed with a stand-in for each value, and the values go into the
@@ -22,10 +22,10 @@ var (
 	// standInPrefix is random, so that neither a template nor a value can contain it.
 	standInPrefix = "v" + strings.ToLower(rand.Text())
 	// plainValue cannot add a comparison or a list element. With a digit, it cannot be a keyword either.
-	plainValue = regexp.MustCompile(`^[\pL\pN_.:/+@-]+$`)
+	plainValue = lazyregexp.New(`^[\pL\pN_.:/+@-]+$`)
 	// joinedComparison finds one that has passed for text, because its operand is no number or address.
-	joinedComparison = regexp.MustCompile(`(?i)(\sand\s|&&).*(\swithin\s|[<>])`)
-	listComparison   = regexp.MustCompile(`^\s*\S+\s+(not\s+)?(with)?in\s+(\{[^{}]+:list\}|"\{[^{}]+:list\}")\s*$`)
+	joinedComparison = lazyregexp.New(`(?i)(\sand\s|&&).*(\swithin\s|[<>])`)
+	listComparison   = lazyregexp.New(`^\s*\S+\s+(not\s+)?(with)?in\s+(\{[^{}]+:list\}|"\{[^{}]+:list\}")\s*$`)
 
 	// errNeverMet is for a comparison with an empty list.
 	errNeverMet = errors.New("no request can meet the condition")

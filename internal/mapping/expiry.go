@@ -3,18 +3,18 @@ package mapping
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/lazyregexp"
 	"github.com/remit-io/remit/server/moment"
 )
 
 var (
 	// Applications use the year 9999 for "never". A time zone can turn its last day into the year 10000.
-	farFuture = regexp.MustCompile(`^(infinity$|(9999|[1-9]\d{4,})-\d\d-\d\d)`)
+	farFuture = lazyregexp.New(`^(infinity$|(9999|[1-9]\d{4,})-\d\d-\d\d)`)
 	// Before a zone had standard time, its offset has seconds. It can also turn the first day of the year 1 into one before that.
-	farPast = regexp.MustCompile(`^(-infinity|[01]\d{3}-[-\d]+ [\d:.]+[+-]\d\d:\d\d:\d\d( BC)?)$`)
+	farPast = lazyregexp.New(`^(-infinity|[01]\d{3}-[-\d]+ [\d:.]+[+-]\d\d:\d\d:\d\d( BC)?)$`)
 )
 
 // ParseExpiry parses PostgreSQL's text for a time or a date. NULL is empty. The zone is for a text without an offset.

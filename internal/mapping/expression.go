@@ -3,11 +3,12 @@ package mapping
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // An expression may depend only on columns, because nothing else has a trigger. So it is rebuilt from tokens that are known to be safe, and
@@ -31,12 +32,12 @@ var (
 	arrayFunctions = words("array_remove regexp_split_to_array string_to_array")
 	castTypes      = words("bigint bool boolean date int int2 int4 int8 integer interval jsonb numeric smallint text timestamp timestamptz uuid varchar")
 
-	token       = regexp.MustCompile(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)
-	identifier  = regexp.MustCompile(`^[\pL_"]`)
-	clockText   = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
-	clockWord   = regexp.MustCompile(`^(now|age|current_(date|time|timestamp)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$`)
-	setFunction = regexp.MustCompile(`^(unnest|jsonb?_(array_elements|each|object_keys).*|.*_to_table)$`)
-	timeType    = regexp.MustCompile(`^(date|time|to_timestamp)`)
+	token       = lazyregexp.New(`^(?:[\pL_][\pL\pN_]*|"(?:[^"]|"")+"|'(?:[^']|'')*'|\d+(?:\.\d+)?|::|[-+*/<>=~!@#%^&|?]+|[(),.\[\]])`)
+	identifier  = lazyregexp.New(`^[\pL_"]`)
+	clockText   = lazyregexp.New(`(?i)\b(now|today|tomorrow|yesterday)\b`)
+	clockWord   = lazyregexp.New(`^(now|age|current_(date|time|timestamp)|localtime(stamp)?|(clock|statement|transaction)_timestamp)$`)
+	setFunction = lazyregexp.New(`^(unnest|jsonb?_(array_elements|each|object_keys).*|.*_to_table)$`)
+	timeType    = lazyregexp.New(`^(date|time|to_timestamp)`)
 
 	errClock = errors.New("it reads the clock, which changes without a trigger: use until for an expiry")
 )

@@ -7,12 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // MaxFileBytes bounds a mapping file.
@@ -128,7 +129,7 @@ func (f File) HasSameStatements(other *File) bool {
 }
 
 // hasContent finds a line that is neither blank nor a comment.
-var hasContent = regexp.MustCompile(`(?m)^\s*[^#\s]`)
+var hasContent = lazyregexp.New(`(?m)^\s*[^#\s]`)
 
 // Parse reads a mapping file. Its errors have line numbers.
 func Parse(text string) (*Mapping, error) {
@@ -312,7 +313,7 @@ func (p *parser) bits(n *yaml.Node) (all []Bit) {
 	return all
 }
 
-var looksOctal = regexp.MustCompile(`^0[0-9_]`)
+var looksOctal = lazyregexp.New(`^0[0-9_]`)
 
 func (p *parser) rules(n *yaml.Node) (all []*Rule) {
 	if !p.is(n, yaml.SequenceNode, "a list of rules, each starting with -") {

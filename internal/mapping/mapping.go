@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // syntaxes has the fields of each kind of rule. Exactly one of each entry in required must be set.
@@ -85,7 +86,7 @@ type rule struct {
 	patterns  [slotCount][]*regexp.Regexp
 }
 
-var validName = regexp.MustCompile(`^[a-z0-9_-]{0,63}$`)
+var validName = lazyregexp.New(`^[a-z0-9_-]{0,63}$`)
 
 // New validates what needs no database.
 func New(f *File) (*Mapping, error) {

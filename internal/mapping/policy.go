@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // CheckPolicies fails if the mapping uses what no policy file defines, if it would own a file's records, or if the types
@@ -55,7 +55,7 @@ func TypesOf(policies []*policy.Policy) (all []*fsm.ResourceType) {
 	return all
 }
 
-var variableSegment = regexp.MustCompile(`[^/]*\{[^/]*`)
+var variableSegment = lazyregexp.New(`[^/]*\{[^/]*`)
 
 func (r *rule) checkPolicy(p *policy.Policy) error {
 	for t, path := range r.paths {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // The ledger has a role as its rows spell it, with patterns and unknown names. What that means depends on the policy, so it is resolved
@@ -287,7 +288,7 @@ func (m *Mapping) IncludesFromColumns() bool {
 }
 
 // A role without a scope shares its names with the policy. A prefix keeps the two apart, so that no row can name a role of the policy.
-var rolePrefix = regexp.MustCompile(`^[^{}@/:]+:.`)
+var rolePrefix = lazyregexp.New(`^[^{}@/:]+:.`)
 
 // MayBeMapped reports whether a role has a scope or a prefix, without which no row can yield it.
 func MayBeMapped(role string) bool {

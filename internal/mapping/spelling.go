@@ -1,9 +1,10 @@
 package mapping
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A spelling is the way in which the values of a type become text. remit compares that text byte by byte.
@@ -37,7 +38,7 @@ var (
 		"timestamp": formatted, "timestamptz": formatted, "to_timestamp": formatted,
 	}
 	// ignoresOnlyCase matches the ICU locales that still tell accents, punctuation and leading zeros apart.
-	ignoresOnlyCase = regexp.MustCompile(`(?i)^[a-z]*([-_][a-z]{2})?(-u-ks-level2|@colStrength=secondary)$`)
+	ignoresOnlyCase = lazyregexp.New(`(?i)^[a-z]*([-_][a-z]{2})?(-u-ks-level2|@colStrength=secondary)$`)
 )
 
 func (c *column) spelling() spelling {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A slot is what a template stands for. It decides which values can be inserted.
@@ -49,8 +50,8 @@ type part struct {
 }
 
 var (
-	placeholder = regexp.MustCompile(`\{([^{}:]+(?::list)?)(:path)?\}`)
-	ownTenant   = regexp.MustCompile(`^([^/]*@)?\.(/.*)?$`)
+	placeholder = lazyregexp.New(`\{([^{}:]+(?::list)?)(:path)?\}`)
+	ownTenant   = lazyregexp.New(`^([^/]*@)?\.(/.*)?$`)
 	// escapes are those of the SDKs, so that an application's checks name the same path.
 	escapes = strings.NewReplacer("%", "%25", "/", "%2F", "*", "%2A")
 	errNull = errors.New("is NULL")

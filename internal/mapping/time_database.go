@@ -2,9 +2,10 @@ package mapping
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // This file decides whether a database leaves the meaning of a time open. It does unless every setting that remit can see is UTC and MDY.
@@ -85,7 +86,7 @@ func (m *Mapping) DatabaseTimesSQL() string {
 }
 
 var (
-	explicitOrder = regexp.MustCompile(`DMY|MDY|YMD|NONEURO|EURO|\bUS\b`)
+	explicitOrder = lazyregexp.New(`DMY|MDY|YMD|NONEURO|EURO|\bUS\b`)
 	orderSynonyms = map[string]string{"EURO": "DMY", "NONEURO": "MDY", "US": "MDY"}
 )
 

@@ -3,9 +3,10 @@ package mapping
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // This file has PostgreSQL's conversions between times, and which of them depend on the settings TimeZone and DateStyle. It decides only
@@ -68,10 +69,10 @@ type timeNeed struct {
 }
 
 var (
-	endsWithZone = regexp.MustCompile(`(?i)((:\d\d(\.\d+)?|\s)-\d[\d:]*|\+\d[\d:]*|(^|[\d\s])(z|utc|gmt)|\s[a-z]+/[a-z_/-]+)\s*$`)
+	endsWithZone = lazyregexp.New(`(?i)((:\d\d(\.\d+)?|\s)-\d[\d:]*|\+\d[\d:]*|(^|[\d\s])(z|utc|gmt)|\s[a-z]+/[a-z_/-]+)\s*$`)
 	// yearNotFirst finds a date such as 03/04/2030 or 03-Apr-30.
-	yearNotFirst = regexp.MustCompile(`(?i)(^|[^\d:./-])(\d\d?[./ -]\d\d?[./ -]\d|\d\d?[./ -][a-z]+[./ -]\d\d?\b)`)
-	onlyHours    = regexp.MustCompile(`(?i)^\s*([+-]?\d+:[\d:.]+|([+-]?[\d.]+\s*(h|hrs?|hours?|m|mins?|minutes?|s|secs?|seconds?)\s*)+)$`)
+	yearNotFirst = lazyregexp.New(`(?i)(^|[^\d:./-])(\d\d?[./ -]\d\d?[./ -]\d|\d\d?[./ -][a-z]+[./ -]\d\d?\b)`)
+	onlyHours    = lazyregexp.New(`(?i)^\s*([+-]?\d+:[\d:.]+|([+-]?[\d.]+\s*(h|hrs?|hours?|m|mins?|minutes?|s|secs?|seconds?)\s*)+)$`)
 )
 
 func columnValue(r reference) timeValue {

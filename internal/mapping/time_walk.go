@@ -3,9 +3,10 @@ package mapping
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 const atTimeZone = "at time zone"
@@ -50,9 +51,9 @@ var (
 		"not": betweenLevel, "between": betweenLevel, "in": betweenLevel, "like": betweenLevel, "ilike": betweenLevel,
 		"+": sumLevel, "-": sumLevel, "*": productLevel, "/": productLevel, "%": productLevel, "^": productLevel, atTimeZone: zoneLevel,
 	}
-	otherOperator = regexp.MustCompile(`^[-+*/<>=~!@#%^&|?]+$`)
+	otherOperator = lazyregexp.New(`^[-+*/<>=~!@#%^&|?]+$`)
 	// formatWithZone matches a format of to_timestamp that reads an offset.
-	formatWithZone = regexp.MustCompile(`TZ|OF|tz|of`)
+	formatWithZone = lazyregexp.New(`TZ|OF|tz|of`)
 	endsOperand    = words(") ] , when then else end from")
 )
 

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 	_ "time/tzdata" // a container may have no zone files
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // The expressions of a mapping are evaluated as in a session with the file's time_zone and date_order, whatever the database's are.
@@ -19,9 +20,9 @@ const defaultDateOrder = "MDY"
 var (
 	dateOrders = []string{"DMY", "MDY", "YMD"}
 	// utcName matches PostgreSQL's ways to write a zone whose offset is always zero.
-	utcName = regexp.MustCompile(`(?i)^((posix/)?(etc/)?(utc|uct|gmt|universal|zulu|greenwich|z)|<[+-]?00>)?([+-]?0+([:.]0+)*)?$`)
+	utcName = lazyregexp.New(`(?i)^((posix/)?(etc/)?(utc|uct|gmt|universal|zulu|greenwich|z)|<[+-]?00>)?([+-]?0+([:.]0+)*)?$`)
 	// textOffset matches a zone such as +09:00 or UTC+9, in Go and in PostgreSQL. As in POSIX, those are west of Greenwich.
-	textOffset = regexp.MustCompile(`^[A-Za-z ]*[-+]? *[0:.]*[1-9][0-9:. ]*$`)
+	textOffset = lazyregexp.New(`^[A-Za-z ]*[-+]? *[0:.]*[1-9][0-9:. ]*$`)
 )
 
 // isUTC reports whether a time zone is UTC under any name. The empty name is.

@@ -3,7 +3,6 @@ package policy
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -12,6 +11,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/format/table"
 	"github.com/remit-io/remit/internal/format/zanzibar"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // This file finds the one cause behind the mistakes of a file: that it is something else, or has a character that nobody sees.
@@ -28,10 +28,10 @@ var translations = map[string]string{
 
 var (
 	// ownKeys are those that none of the other files has.
-	ownKeys  = regexp.MustCompile(`(?m)(^|")(owns|grants)"? *:|^permissions:`)
-	manifest = regexp.MustCompile(`(?m)(^|")apiVersion"? *:`)
-	jsonRows = regexp.MustCompile(`\A(\s*\[\s*\{|\{.*\}\s*\n\{)`)
-	textRows = regexp.MustCompile(`\A[^\s#:{\[%-][^\n:{\[]*[,;\t][^\n:]*(\n|\z)`)
+	ownKeys  = lazyregexp.New(`(?m)(^|")(owns|grants)"? *:|^permissions:`)
+	manifest = lazyregexp.New(`(?m)(^|")apiVersion"? *:`)
+	jsonRows = lazyregexp.New(`\A(\s*\[\s*\{|\{.*\}\s*\n\{)`)
+	textRows = lazyregexp.New(`\A[^\s#:{\[%-][^\n:{\[]*[,;\t][^\n:]*(\n|\z)`)
 )
 
 // otherKind says what a text is if it is surely no policy file, and what to do before policyShape is explained.

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,6 +10,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A doubt is a warning about a text that is valid, but may not mean what its author thinks.
@@ -28,7 +28,7 @@ func (r *reader) doubt(about name, text string) {
 }
 
 // separated is how several names in one scalar look. YAML itself joins a list item that is indented too far to the one before it.
-var separated = regexp.MustCompile(`[,;] *\S| [-|] +\S|^/.* /|\n`)
+var separated = lazyregexp.New(`[,;] *\S| [-|] +\S|^/.* /|\n`)
 
 // name reads a name. Quotes say that one with a comma is meant so, and so does the = of a distinguished name such as CN=anna,OU=eng.
 func (r *reader) name(n *yaml.Node, what string) (name, bool) {

@@ -3,7 +3,6 @@ package policy
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/server/conditions"
+	"github.com/remit-io/remit/server/lazyregexp"
 	"github.com/remit-io/remit/server/lookalike"
 	"github.com/remit-io/remit/server/moment"
 )
@@ -410,7 +410,7 @@ func (r *reader) right(n *yaml.Node) (given right, ok bool) {
 }
 
 // sentence is a question as people say it. A permission has no blanks, so it is clear where it begins and ends.
-var sentence = regexp.MustCompile(`^(.+?) may (not )?(\S+) on (/.*)$`)
+var sentence = lazyregexp.New(`^(.+?) may (not )?(\S+) on (/.*)$`)
 
 const sentenceForm = "anna may document.read on /workspace, or: ben may not document.read on /workspace"
 

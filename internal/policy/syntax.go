@@ -3,13 +3,13 @@ package policy
 import (
 	"bytes"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/server/lazyregexp"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
@@ -43,7 +43,7 @@ func (r *reader) parse(text []byte) *yaml.Node {
 }
 
 // bareTemplate matches a column outside quotes. Within brackets, or at the start of a text, YAML takes its braces for a mapping.
-var bareTemplate = regexp.MustCompile(`^(?:[^"'#]|"[^"]*"|'[^']*')*(?:\{\w+:\w+\}|[/:]\{\w+\})`)
+var bareTemplate = lazyregexp.New(`^(?:[^"'#]|"[^"]*"|'[^']*')*(?:\{\w+:\w+\}|[/:]\{\w+\})`)
 
 func hasBareTemplate(text []byte, line int) bool {
 	for content := range bytes.Lines(text) {

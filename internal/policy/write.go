@@ -3,7 +3,6 @@ package policy
 import (
 	"bytes"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/conditions"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // write writes a file as people would, but without a project, and without tests that have grants of their own. What may change alone has a
@@ -361,8 +361,8 @@ func key(depth int, text string) string {
 
 // plain is a text that means itself everywhere in YAML, unless it is one of the words.
 var (
-	plain      = regexp.MustCompile(`^[\pL_/][\pL\pM\pN_./@*+'()-]*([ :][\pL\pM\pN_./@*+'()-]+)*$`)
-	otherWords = regexp.MustCompile(`^(?i:null|true|false|yes|no|on|off|y|n)$`)
+	plain      = lazyregexp.New(`^[\pL_/][\pL\pM\pN_./@*+'()-]*([ :][\pL\pM\pN_./@*+'()-]+)*$`)
+	otherWords = lazyregexp.New(`^(?i:null|true|false|yes|no|on|off|y|n)$`)
 )
 
 // scalar writes a text. With quotation marks, it can have every character, and shows those that cannot be seen.

@@ -9,7 +9,6 @@ package conditions
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 const (
@@ -38,21 +38,21 @@ const (
 )
 
 var (
-	head = regexp.MustCompile(`^ *` + name + `(?: *(?:==?|<=?|>=?|≤|≥|!=|≠)| +(?:not +)?(?:with)?in ) *`)
+	head = lazyregexp.New(`^ *` + name + `(?: *(?:==?|<=?|>=?|≤|≥|!=|≠)| +(?:not +)?(?:with)?in ) *`)
 	// quoted is a text in quotes, in which a doubled quote stands for one. A quote inside a word, as in O'Brien, begins none.
-	quoted = regexp.MustCompile(`(?:^|[=,\s\pZ])("(?:[^"]|"")*"|'(?:[^']|'')*')`)
-	and    = regexp.MustCompile(`( +(?i:and)\b *| *&& *)` + comparison)
-	or     = regexp.MustCompile(`(?: (?i:or)\b *|\|\| *)` + comparison + `| \|\| | \|\|$`)
+	quoted = lazyregexp.New(`(?:^|[=,\s\pZ])("(?:[^"]|"")*"|'(?:[^']|'')*')`)
+	and    = lazyregexp.New(`( +(?i:and)\b *| *&& *)` + comparison)
+	or     = lazyregexp.New(`(?: (?i:or)\b *|\|\| *)` + comparison + `| \|\| | \|\|$`)
 	// adjacent is another comparison, without "and" before it.
-	adjacent = regexp.MustCompile(`[,;&|] *` + comparison + `| ` + name + operator)
+	adjacent = lazyregexp.New(`[,;&|] *` + comparison + `| ` + name + operator)
 	// reference is what may be meant as the principal or another value.
-	reference = regexp.MustCompile(`(?:^|, *)(\$` + name + `|principal) *(?:,|$)`)
+	reference = lazyregexp.New(`(?:^|, *)(\$` + name + `|principal) *(?:,|$)`)
 	// sentence is what may be meant as another comparison, after != or "not in".
-	sentence = regexp.MustCompile(`(?i) (?:is|not in) `)
+	sentence = lazyregexp.New(`(?i) (?:is|not in) `)
 	// logic is what may be meant as logic in a value.
-	logic = regexp.MustCompile(` (?:AND|OR)(?: |$)| (?:and|or)(?: \P{Lu}|$| \p{Lu}+$)|&&|\||^(?:not |NOT |!)|^[^(]*\)$`)
+	logic = lazyregexp.New(` (?:AND|OR)(?: |$)| (?:and|or)(?: \P{Lu}|$| \p{Lu}+$)|&&|\||^(?:not |NOT |!)|^[^(]*\)$`)
 	// providerID is an ID such as auth0|123.
-	providerID = regexp.MustCompile(`\b[a-z][\w-]*\|[a-f]*\d[\w-]*`)
+	providerID = lazyregexp.New(`\b[a-z][\w-]*\|[a-f]*\d[\w-]*`)
 )
 
 // hasLogic reports whether a value may be meant as logic. An excluded ID needs quotes, because a mistake there allows everybody.
@@ -106,11 +106,11 @@ func hideQuoted(text string) string {
 }
 
 var (
-	oddSpace = regexp.MustCompile(` *(?:[\t-\r\x85]|[^\PZ ])[\t-\r\x85\pZ]*`)
+	oddSpace = lazyregexp.New(` *(?:[\t-\r\x85]|[^\PZ ])[\t-\r\x85\pZ]*`)
 	// A line break joins two comparisons, unless a word or an operator continues the first line.
-	beginsComparison = regexp.MustCompile(`^` + comparison)
-	beginsWithWord   = regexp.MustCompile(`^(?i:and|or|not)\s`)
-	isContinued      = regexp.MustCompile(`(?i)(?:\s(?:and|or|in|is|not|within)|[&|,=<>])$`)
+	beginsComparison = lazyregexp.New(`^` + comparison)
+	beginsWithWord   = lazyregexp.New(`^(?i:and|or|not)\s`)
+	isContinued      = lazyregexp.New(`(?i)(?:\s(?:and|or|in|is|not|within)|[&|,=<>])$`)
 )
 
 // withPlainSpaces replaces tabs, line breaks and other white space outside of quotes.
@@ -224,7 +224,7 @@ func unquotedValues(c fsm.Condition, written string) (unquoted []string) {
 	return unquoted
 }
 
-var allQuoted = regexp.MustCompile(`^ *(?:"\x00+"|'\x00+') *$`)
+var allQuoted = lazyregexp.New(`^ *(?:"\x00+"|'\x00+') *$`)
 
 // unquote parses a comparison whose values, which begin at start, may be in quotes.
 func unquote(text, bare string, start int) (fsm.Condition, error) {

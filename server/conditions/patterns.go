@@ -3,12 +3,12 @@ package conditions
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // PatternDoubt explains the mistake if a value of a condition looks like a pattern, which remit compares as literal text. Otherwise it
@@ -63,36 +63,36 @@ const (
 
 type pattern struct {
 	kind string
-	*regexp.Regexp
+	*lazyregexp.Regexp
 }
 
 var (
 	// harmless matches ordinary uses of ? and %: a query string, a question, a percentage and percent-encoding.
-	harmless = regexp.MustCompile(`\?[\w.-]+=|^\p{Lu}\p{Ll}+\?$| [\pL\d]+\?$|(?:^|[ (])[+-]?\d+(?:[.,]\d+)? ?%(?:$|[ )])|` +
+	harmless = lazyregexp.New(`\?[\w.-]+=|^\p{Lu}\p{Ll}+\?$| [\pL\d]+\?$|(?:^|[ (])[+-]?\d+(?:[.,]\d+)? ?%(?:$|[ )])|` +
 		`(?:%[\da-f]{2}){2,}|%\d[\dA-Fa-f]|%[A-F][\dA-F]`)
-	hyphenated = regexp.MustCompile(`^(-?(?:0|[1-9]\d*)(?:\.\d+)?)-([1-9]\d*(?:\.\d+)?|0\.\d+)$`)
+	hyphenated = lazyregexp.New(`^(-?(?:0|[1-9]\d*)(?:\.\d+)?)-([1-9]\d*(?:\.\d+)?|0\.\d+)$`)
 
 	// patterns are tried in order, since a regular expression can contain wildcards. A bare | is part of IDs such as auth0|123.
 	patterns = []pattern{
-		{ipRange, regexp.MustCompile(`^\d+(?:\.\d+){3}(?:/\d+(?:\.\d+){0,3}| ?- ?\d+(?:(?:\.\d+){3})?)$|^\d+(?:\.\d+){1,2}(?:\.[xX]){1,2}$`)},
-		{numericRange, regexp.MustCompile(`^` + number + `(?: ?\.\.[.=<]? ?| ?– ?| - | to )` + number + `$|^` + number + `(?:\+|\.\.)$|^\.\.` + number + `$`)},
-		{"a time range", regexp.MustCompile(`^` + instant + ` ?(?:\.\.|-|–|to) ?` + instant + `$`)},
-		{"a placeholder", regexp.MustCompile(`\$\{.+\}|\{\{.+\}\}`)},
-		{"a regular expression", regexp.MustCompile(`^/?\^.|^~[^/]|[\p{Ll})\]]\$$|\.\+|^\.\*|\pL\.\*\pL|\\\.|\\[dws](?:[+*{\\]|$)|\(.+\|.+\)|[\])][+*{]`)},
-		{"a wildcard pattern", regexp.MustCompile(`[*?]|\[[^\]]*(?:\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z])\]|\{[^{}:]+(?:,|\.\.)[^{}:]+\}`)},
-		{"a LIKE pattern", regexp.MustCompile(`%`)},
-		{"a domain suffix", regexp.MustCompile(`^[@.][\w.-]+\.(?:com|org|net|io|edu|gov|example)$|^@[\w.-]+\.[a-z]{2}$`)},
+		{ipRange, lazyregexp.New(`^\d+(?:\.\d+){3}(?:/\d+(?:\.\d+){0,3}| ?- ?\d+(?:(?:\.\d+){3})?)$|^\d+(?:\.\d+){1,2}(?:\.[xX]){1,2}$`)},
+		{numericRange, lazyregexp.New(`^` + number + `(?: ?\.\.[.=<]? ?| ?– ?| - | to )` + number + `$|^` + number + `(?:\+|\.\.)$|^\.\.` + number + `$`)},
+		{"a time range", lazyregexp.New(`^` + instant + ` ?(?:\.\.|-|–|to) ?` + instant + `$`)},
+		{"a placeholder", lazyregexp.New(`\$\{.+\}|\{\{.+\}\}`)},
+		{"a regular expression", lazyregexp.New(`^/?\^.|^~[^/]|[\p{Ll})\]]\$$|\.\+|^\.\*|\pL\.\*\pL|\\\.|\\[dws](?:[+*{\\]|$)|\(.+\|.+\)|[\])][+*{]`)},
+		{"a wildcard pattern", lazyregexp.New(`[*?]|\[[^\]]*(?:\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z])\]|\{[^{}:]+(?:,|\.\.)[^{}:]+\}`)},
+		{"a LIKE pattern", lazyregexp.New(`%`)},
+		{"a domain suffix", lazyregexp.New(`^[@.][\w.-]+\.(?:com|org|net|io|edu|gov|example)$|^@[\w.-]+\.[a-z]{2}$`)},
 	}
 
 	// excludedPatterns are also plausible as plain values.
 	excludedPatterns = []pattern{
-		{ipRange, regexp.MustCompile(`^\d+(?:\.\d+){0,2}/\d\d?$|^\d+(?:\.(?:\d+|[xX]))*\.[xX]$|^[\da-fA-F:]*::[\da-fA-F:]*-[\da-fA-F:]+$`)},
-		{"a time range", regexp.MustCompile(`(?i)^\d\d?(?::\d\d)? ?(?:[ap]m)? ?- ?\d\d?(?::\d\d)? ?[ap]m$`)},
-		{numericRange, regexp.MustCompile(`^\d{1,5}-\d{1,5}$`)},
-		{"a domain suffix", regexp.MustCompile(`^[@.][\w-]+(?:\.[\w-]+)+$`)},
-		{"a reference to the principal", regexp.MustCompile(`(?i)^principal(?:\.\w+)*$`)},
+		{ipRange, lazyregexp.New(`^\d+(?:\.\d+){0,2}/\d\d?$|^\d+(?:\.(?:\d+|[xX]))*\.[xX]$|^[\da-fA-F:]*::[\da-fA-F:]*-[\da-fA-F:]+$`)},
+		{"a time range", lazyregexp.New(`(?i)^\d\d?(?::\d\d)? ?(?:[ap]m)? ?- ?\d\d?(?::\d\d)? ?[ap]m$`)},
+		{numericRange, lazyregexp.New(`^\d{1,5}-\d{1,5}$`)},
+		{"a domain suffix", lazyregexp.New(`^[@.][\w-]+(?:\.[\w-]+)+$`)},
+		{"a reference to the principal", lazyregexp.New(`(?i)^principal(?:\.\w+)*$`)},
 	}
-	month = regexp.MustCompile(`^\d{4}-(?:0[1-9]|1[0-2])$`)
+	month = lazyregexp.New(`^\d{4}-(?:0[1-9]|1[0-2])$`)
 )
 
 func excludedPatternOf(value string) string {

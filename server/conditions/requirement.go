@@ -3,7 +3,6 @@ package conditions
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,6 +10,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A Requirement is met if one of its alternatives is. They name their permissions, and have their conditions as the state stores them.
@@ -20,13 +20,13 @@ import (
 type Requirement []fsm.Alternative
 
 var (
-	permissionHead = regexp.MustCompile(`^([A-Za-z\d][\w.:-]*)([\s\pZ]+on[\s\pZ]+)?`)
-	nextOr         = regexp.MustCompile(`[\s\pZ](?i:or)(?:[\s\pZ(]|$)`)
-	nextAnd        = regexp.MustCompile(`[\s\pZ](?i:and|if|&&|\|\|)[\s\pZ(]`)
-	nextPattern    = regexp.MustCompile(`\son\s+/`)
-	leadingOr      = regexp.MustCompile(`^(?i:or)[\s\pZ(]`)
-	leadingIf      = regexp.MustCompile(`^(if:?\s+)` + name + `(?:\s*[=!<>≤≥≠]|\s+(?:is|in|not|within)\s)`)
-	hasOperator    = regexp.MustCompile(`^` + name + `(?:[\s\pZ]*[=!<>≤≥≠]|[\s\pZ]+(?:is|in|not|within)[\s\pZ])`)
+	permissionHead = lazyregexp.New(`^([A-Za-z\d][\w.:-]*)([\s\pZ]+on[\s\pZ]+)?`)
+	nextOr         = lazyregexp.New(`[\s\pZ](?i:or)(?:[\s\pZ(]|$)`)
+	nextAnd        = lazyregexp.New(`[\s\pZ](?i:and|if|&&|\|\|)[\s\pZ(]`)
+	nextPattern    = lazyregexp.New(`\son\s+/`)
+	leadingOr      = lazyregexp.New(`^(?i:or)[\s\pZ(]`)
+	leadingIf      = lazyregexp.New(`^(if:?\s+)` + name + `(?:\s*[=!<>≤≥≠]|\s+(?:is|in|not|within)\s)`)
+	hasOperator    = lazyregexp.New(`^` + name + `(?:[\s\pZ]*[=!<>≤≥≠]|[\s\pZ]+(?:is|in|not|within)[\s\pZ])`)
 )
 
 // ParseRequirement reads the text of a requirement. Conditions without an alternative need no parentheses.

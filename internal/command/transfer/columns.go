@@ -3,10 +3,11 @@ package transfer
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A field is what a column can have.
@@ -80,7 +81,7 @@ const (
 )
 
 // expiryName matches the other names of a column for the expiry, such as Access expires or endDateTime.
-var expiryName = regexp.MustCompile(timeOwner +
+var expiryName = lazyregexp.New(timeOwner +
 	`(expir(es?|y|ation)|ends?|until|(valid|active|effective|good)(until|to|thru|through|till)|todate|dateto|notafter|gültigbis|ablaufdatum|enddatum)+` + timeFormat)
 
 // plain is the name of a column without what people write in different ways: User ID, user_id and userId are one.
@@ -102,7 +103,7 @@ func bare(name string) string {
 }
 
 // wordStart matches where a word of a name begins without a space, as in contractEnd or SSOStatus.
-var wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu})|(\p{Lu})(\p{Lu}\p{Ll})`)
+var wordStart = lazyregexp.New(`(\p{Ll})(\p{Lu})|(\p{Lu})(\p{Lu}\p{Ll})`)
 
 // wordsOf returns the words of a name in lower case, with a space between them.
 func wordsOf(name string) string {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/format/table"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // An entry is what a row means: a grant of a role, of a permission or of both or, without a resource, a membership.
@@ -91,8 +91,8 @@ func (r *reader) screen(row table.Row) (leftOut omission, causes []string) {
 
 // Errors of a spreadsheet stand where a formula failed, and a column that is too narrow shows ####. Excel shortens long numbers.
 var (
-	spreadsheetError = regexp.MustCompile(`^#(N/?[AVD]|[\p{Lu}/0!?]+[!?]|#+)$`)
-	shortenedNumber  = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d+$`)
+	spreadsheetError = lazyregexp.New(`^#(N/?[AVD]|[\p{Lu}/0!?]+[!?]|#+)$`)
+	shortenedNumber  = lazyregexp.New(`^\d([.,]\d+)?E\+\d\d+$`)
 )
 
 // noValue is what databases and people write into a cell that is empty. Words such as None or Nan can be names.

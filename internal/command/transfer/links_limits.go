@@ -3,13 +3,13 @@ package transfer
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/format/table"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A link that has limits or expires has its parent in a column of its own. A reader that does not know limits then finds no parent in the
@@ -23,7 +23,7 @@ func (c *columns) isLimitKey(key string) bool {
 }
 
 // limitName matches the names that people give to the column of a limit, in their plain form.
-var limitName = regexp.MustCompile(`^(holders?o?f?|upto+|(max|maximum)?role|limits?|pass)$`)
+var limitName = lazyregexp.New(`^(holders?o?f?|upto+|(max|maximum)?role|limits?|pass)$`)
 
 // checkLimitColumns rejects a table of links in which a limit could go unnoticed.
 func (l *layout) checkLimitColumns() error {

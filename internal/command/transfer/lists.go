@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // maxItems is how many roles, permissions or groups one cell may have.
@@ -93,10 +93,10 @@ func listIn(cell string, f field) (all []string, isCertain bool) {
 }
 
 var (
-	emailAddress      = regexp.MustCompile(`^[^@<>"]+@[^@<>"]+$`)
-	distinguishedName = regexp.MustCompile(`^[A-Za-z]+=[^;]+, ?[A-Za-z]+=[^;]+$`)
+	emailAddress      = lazyregexp.New(`^[^@<>"]+@[^@<>"]+$`)
+	distinguishedName = lazyregexp.New(`^[A-Za-z]+=[^;]+, ?[A-Za-z]+=[^;]+$`)
 	// quotedList matches a list of texts as Python and JSON write it.
-	quotedList = regexp.MustCompile(`^\[\s*(['"][^'",;]*['"]\s*,?\s*)*\]$`)
+	quotedList = lazyregexp.New(`^\[\s*(['"][^'",;]*['"]\s*,?\s*)*\]$`)
 )
 
 // splitAt returns the items between separators, without spaces and empty ones. The brackets and quotes of a list from Python, JSON or

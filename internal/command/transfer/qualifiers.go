@@ -3,13 +3,13 @@ package transfer
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/format/table"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A qualifier is a column that can say that a row does not mean "grant this now". Exports of other systems have many, under any name, so
@@ -50,35 +50,35 @@ var namedQualifiers = []field{from, effect, state, disabled}
 
 // These match bare names of columns.
 var (
-	effectName = regexp.MustCompile(`^(policy|rule|permission|access)?(effect|eft)$|^(accesscontrol|ace)type$|^(allow|permit)(or)?deny$`)
-	statusName = regexp.MustCompile(`^(is|access|role|grant|assignment|member(ship)?|permission|account|user|employ(ee|ment)|login|approval|invit(e|ation)|request)*` +
+	effectName = lazyregexp.New(`^(policy|rule|permission|access)?(effect|eft)$|^(accesscontrol|ace)type$|^(allow|permit)(or)?deny$`)
+	statusName = lazyregexp.New(`^(is|access|role|grant|assignment|member(ship)?|permission|account|user|employ(ee|ment)|login|approval|invit(e|ation)|request)*` +
 		`(status|active|enabled|approved|granted|allow(ed)?|valid|hasaccess|aktiv|(non|not|un)(b?locked|expired|disabled|deleted))(flag|yn)?$`)
-	answerName   = regexp.MustCompile(`^(is|has)?(access|value|assigned|selected|checked|actif|activo|ativo|attivo|actief)$`)
-	disabledName = regexp.MustCompile(
+	answerName   = lazyregexp.New(`^(is|has)?(access|value|assigned|selected|checked|actif|activo|ativo|attivo|actief)$`)
+	disabledName = lazyregexp.New(
 		`disabled|deleted|suspend|locked|block(credential|signin)|revoked|revocation|inactive|deactivat|archived|terminat|expired|^(is)?deny$|denied|banned|` +
 			`removed|offboarded|departed|resigned|^(is|has)?(left|leaver)(on|at|company)?$|gesperrt|deaktiviert`)
-	startName = regexp.MustCompile(timeOwner +
+	startName = lazyregexp.New(timeOwner +
 		`(start(s|ing)?|begins?|from|(valid|active|effective)(from|since)|effective|notbefore|activation|hire|gültig(ab|von)|beginn|startdatum)` + timeFormat)
-	conditionName  = regexp.MustCompile(`^(access|role|grant|assignment|policy|binding)?(conditions?(expression|title|name)?|caveat(name)?|if|except(ions?)?|notactions?)$`)
-	likeExpiryName = regexp.MustCompile(`expir|until|validto|validity|ttl$|duration|lastday|lastworkingday|(leav(e|ing)|exit|offboarding)date|ablauf`)
-	reachName      = regexp.MustCompile(`^(inheritanceflags|propagationflags|appliesto|applyto|(is)?recursive|propagate)$`)
-	anyKindName    = regexp.MustCompile(`^(object|entity|odata)?(type|class|kind)$`) // may be that of the resource
-	kindName       = regexp.MustCompile(`^(principal|object|member|subject|identity|grantee|trustee|assignee|account|user|entity|odata)?(type|class|kind)$|^grantedto$`)
+	conditionName  = lazyregexp.New(`^(access|role|grant|assignment|policy|binding)?(conditions?(expression|title|name)?|caveat(name)?|if|except(ions?)?|notactions?)$`)
+	likeExpiryName = lazyregexp.New(`expir|until|validto|validity|ttl$|duration|lastday|lastworkingday|(leav(e|ing)|exit|offboarding)date|ablauf`)
+	reachName      = lazyregexp.New(`^(inheritanceflags|propagationflags|appliesto|applyto|(is)?recursive|propagate)$`)
+	anyKindName    = lazyregexp.New(`^(object|entity|odata)?(type|class|kind)$`) // may be that of the resource
+	kindName       = lazyregexp.New(`^(principal|object|member|subject|identity|grantee|trustee|assignee|account|user|entity|odata)?(type|class|kind)$|^grantedto$`)
 
 	// notAccess matches columns about something else that can be disabled or expire, names of people, and when a record was written or used.
-	notAccess = regexp.MustCompile(`password|pwd|mfa|2fa|2sv|(two|multi)factor|twostep|inherit|notif|verif|licen[sc]e|token|accesskey|apikey|certificate|` +
+	notAccess = lazyregexp.New(`password|pwd|mfa|2fa|2sv|(two|multi)factor|twostep|inherit|notif|verif|licen[sc]e|token|accesskey|apikey|certificate|` +
 		`credentials(non)?expir|session|version|birth|^(training|course|payment|invoice|manager)(status)?$|^(first|last|given|family|middle|sur)name$|` +
 		`^(when|date)?(created?|creation|(last)?(updated?|modified|changed)|last(log[io]n|signin|seen|used|activ(e|ity)))` + timeFormat)
 	// notState matches those that only describe a state.
-	notState = regexp.MustCompile(`(by|reason|count)$|days`)
+	notState = lazyregexp.New(`(by|reason|count)$|days`)
 )
 
 // These match the words of a name, where a part of a word would mislead: Associate has sso in it, and Sender end.
 var (
-	notAccessWord = regexp.MustCompile(`\b(sso|certs?)\b`)
+	notAccessWord = lazyregexp.New(`\b(sso|certs?)\b`)
 	// notExpiry matches columns whose dates in the future are reminders.
-	notExpiry = regexp.MustCompile(`review|audit|training|^next|\bdue\b|anniversary|probation`)
-	endWord   = regexp.MustCompile(`\b(end(s|ed|ing)?|exp|thru|through|till|finish|stop|departure|bis|ende|fin|fine|fim|hasta|scadenza|vencimiento|caducidad)\b|` +
+	notExpiry = lazyregexp.New(`review|audit|training|^next|\bdue\b|anniversary|probation`)
+	endWord   = lazyregexp.New(`\b(end(s|ed|ing)?|exp|thru|through|till|finish|stop|departure|bis|ende|fin|fine|fim|hasta|scadenza|vencimiento|caducidad)\b|` +
 		`end(date|time)$|^(date |period |contract )?to$|einddatum|slutdat|austritt|befrist`)
 )
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/policy"
 	"github.com/remit-io/remit/internal/relay/owners"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 const rolesHint = "--create-roles needs the columns role and permission, or a matrix with one of these words above its row labels\n" +
@@ -254,8 +254,8 @@ func (set *roleSet) marked(header []string, row table.Row) (names, causes []stri
 
 var (
 	// inWords matches a permission that is described and not named, such as "View reports (own)".
-	inWords  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:/(),'&-]* [A-Za-z0-9 ._:/(),'&-]+$`)
-	notAName = regexp.MustCompile(`[^a-z0-9._:-]+`)
+	inWords  = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._:/(),'&-]* [A-Za-z0-9 ._:/(),'&-]+$`)
+	notAName = lazyregexp.New(`[^a-z0-9._:-]+`)
 )
 
 // nameFromWords returns a name such as view_reports for a permission in words. Other texts stay as they are.

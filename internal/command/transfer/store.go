@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/remit-io/remit/internal/format/table"
 	"github.com/remit-io/remit/internal/format/zanzibar"
 	"github.com/remit-io/remit/internal/policy"
+	"github.com/remit-io/remit/server/lazyregexp"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -159,7 +159,7 @@ func (o *options) writeDefinitions(cmd *cobra.Command, path string) error {
 	return os.WriteFile(o.out, file.Bytes(), 0o600)
 }
 
-var setOperation = regexp.MustCompile(`it uses an (intersection|exclusion)`)
+var setOperation = lazyregexp.New(`it uses an (intersection|exclusion)`)
 
 // maxShown is how much people see at once of what does not fit.
 const maxShown = 50

@@ -3,11 +3,11 @@ package transfer
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A template gives a field of all rows, such as /app or /projects/{project}. A name in braces stands for the cell of that column.
@@ -23,7 +23,7 @@ type part struct {
 	isPath          bool // whether the cell may have several segments: {folder...}
 }
 
-var placeholder = regexp.MustCompile(`\{([^{}]+?)(\.\.\.)?\}`)
+var placeholder = lazyregexp.New(`\{([^{}]+?)(\.\.\.)?\}`)
 
 // A templateFlag is the flag that gives one field.
 type templateFlag struct {

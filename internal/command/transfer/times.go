@@ -3,13 +3,13 @@ package transfer
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/remit-io/remit/internal/cli"
 	"github.com/remit-io/remit/internal/format/table"
+	"github.com/remit-io/remit/server/lazyregexp"
 	"github.com/remit-io/remit/server/moment"
 )
 
@@ -43,8 +43,8 @@ func (r *reader) expiryOf(cell string) expiry {
 
 var (
 	// otherZone matches a zone in the name of a column. Abbreviations are ambiguous, so remit does not look them up.
-	otherZone = regexp.MustCompile(`\b([PMCE][SD]?T|[CEW]ES?T|[BIJ]ST|AE[SD]T|MES?Z)\b|(UTC|GMT) ?[+-]0?[1-9]`)
-	hasOffset = regexp.MustCompile(`T.*[Z+-]`)
+	otherZone = lazyregexp.New(`\b([PMCE][SD]?T|[CEW]ES?T|[BIJ]ST|AE[SD]T|MES?Z)\b|(UTC|GMT) ?[+-]0?[1-9]`)
+	hasOffset = lazyregexp.New(`T.*[Z+-]`)
 )
 
 func (r *reader) parseExpiry(cell string) (time.Time, error) {
@@ -90,7 +90,7 @@ func isNever(cell string) bool {
 }
 
 // timestamp matches a time as exports write it.
-var timestamp = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d|^\d{10}`)
+var timestamp = lazyregexp.New(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d|^\d{10}`)
 
 // hasExpired reports whether a row has expired since the file was written, and is left out. In a file that only adds, that holds for a
 // timestamp as exports write it. A past day there is more likely a typing mistake, and rejected.
@@ -120,11 +120,11 @@ func (r *reader) laterDays(readings table.Readings) (days, later int) {
 }
 
 var (
-	fullYear = regexp.MustCompile(`\b(?:19|20)\d\d\b`)
+	fullYear = lazyregexp.New(`\b(?:19|20)\d\d\b`)
 	// zeroTime matches what MySQL, Go, .NET, Windows and Unix have for a time that was never set.
-	zeroTime = regexp.MustCompile(`^(0000-00-00|(0001|1601|1970)-01-01|0?1[./]0?1[./](0001|1601|1970))`)
+	zeroTime = lazyregexp.New(`^(0000-00-00|(0001|1601|1970)-01-01|0?1[./]0?1[./](0001|1601|1970))`)
 	// mayBeTime matches a date with a full or a short year, and Unix time.
-	mayBeTime = regexp.MustCompile(`[ ./-](19|20)\d\d\b|^(19|20)\d\d[./-]|^\d\d?[./-]\w+[./-]\d\d\b|^[12]\d{9}(\d{3})?$|^20\d{6}$`)
+	mayBeTime = lazyregexp.New(`[ ./-](19|20)\d\d\b|^(19|20)\d\d[./-]|^\d\d?[./-]\w+[./-]\d\d\b|^[12]\d{9}(\d{3})?$|^20\d{6}$`)
 )
 
 // isDate reports whether a cell has something like a date, even in a form that remit cannot read.

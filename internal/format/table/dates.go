@@ -3,11 +3,12 @@ package table
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // Libraries that parse dates in any format choose between 01/02/2027 as January and as February. This file returns every reading, so that
@@ -20,16 +21,16 @@ const weekday = `(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*\.?,? )?`
 
 var (
 	// The last group of each of these is the time of day.
-	numbersOfDay = regexp.MustCompile(`^(\d{1,4})[./-] ?(\d{1,2})[./-] ?(\d{1,4})\.?(?:(?:,? +|T)(\d.*))?$`)
-	compactDay   = regexp.MustCompile(`^((?:19|2\d|99)\d\d)([01]\d)([0-3]\d)()$`)
-	dayThenMonth = regexp.MustCompile(`(?i)^` + weekday + `(\d{1,2})(?:st|nd|rd|th|\.)?[ /-]([a-z]{3,9})\.?,?[ /-](\d\d|\d{4})(?:,? +(?:at )?(\d.*))?$`)
-	monthThenDay = regexp.MustCompile(`(?i)^` + weekday + `([a-z]{3,9})\.? +(\d{1,2})(?:st|nd|rd|th)?,? (\d{4})(?:,? +(?:at )?(\d.*))?$`)
+	numbersOfDay = lazyregexp.New(`^(\d{1,4})[./-] ?(\d{1,2})[./-] ?(\d{1,4})\.?(?:(?:,? +|T)(\d.*))?$`)
+	compactDay   = lazyregexp.New(`^((?:19|2\d|99)\d\d)([01]\d)([0-3]\d)()$`)
+	dayThenMonth = lazyregexp.New(`(?i)^` + weekday + `(\d{1,2})(?:st|nd|rd|th|\.)?[ /-]([a-z]{3,9})\.?,?[ /-](\d\d|\d{4})(?:,? +(?:at )?(\d.*))?$`)
+	monthThenDay = lazyregexp.New(`(?i)^` + weekday + `([a-z]{3,9})\.? +(\d{1,2})(?:st|nd|rd|th)?,? (\d{4})(?:,? +(?:at )?(\d.*))?$`)
 
-	timeOfDay = regexp.MustCompile(`^(\d{1,2})(:\d\d(?::\d\d(?:[.,]\d+)?)?)?[ \x{202f}]?(?:([AP])\.?M\.?)? ?(Z|UTC|GMT)?([+-]\d.*)?$`)
+	timeOfDay = lazyregexp.New(`^(\d{1,2})(:\d\d(?::\d\d(?:[.,]\d+)?)?)?[ \x{202f}]?(?:([AP])\.?M\.?)? ?(Z|UTC|GMT)?([+-]\d.*)?$`)
 	// sinceEpoch is how a spreadsheet counts days, without the format of a date: from 1968 to 2145.
-	sinceEpoch = regexp.MustCompile(`^[2-8]\d{4}([.,]\d+)?$`)
+	sinceEpoch = lazyregexp.New(`^[2-8]\d{4}([.,]\d+)?$`)
 	// unixTime is seconds or milliseconds since 1970: from 2001 to 2128.
-	unixTime = regexp.MustCompile(`^([1-4]\d{9})(\d{3})?$`)
+	unixTime = lazyregexp.New(`^([1-4]\d{9})(\d{3})?$`)
 )
 
 // Readings are the days that a date can mean, as 2027-01-05. They are empty for a day that does not exist.

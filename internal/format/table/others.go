@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // magics are formats that people take for a table, by how their files begin.
@@ -34,12 +34,8 @@ func byMagic(content []byte) error {
 // A kind of file has access rules, but is not a table. It is recognised only to reject it: a line of a Casbin policy, an SQL dump or a
 // policy file can have the names of columns between commas, and would pass for a header.
 type kind struct {
-	pattern      func() *regexp.Regexp
+	pattern      *lazyregexp.Regexp
 	what, advice string
-}
-
-func pattern(expression string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }
 
 const needed = "import needs a table with a header row (principal, role, resource)"
@@ -60,20 +56,20 @@ const (
 const anyYAML = "YAML"
 
 var jsonKinds = []kind{
-	{pattern(`"apiVersion"\s*:\s*"rbac\.authorization\.k8s\.io/`), "Kubernetes RBAC", fromKubernetes},
-	{pattern(`"Statement"\s*:\s*[\[{]|"UserDetailList"\s*:`), "an AWS IAM policy", fromAWS},
-	{pattern(`(?s)"bindings"\s*:\s*\[.*"members"\s*:\s*\[`), "a Google Cloud IAM policy", fromGoogle},
+	{lazyregexp.New(`"apiVersion"\s*:\s*"rbac\.authorization\.k8s\.io/`), "Kubernetes RBAC", fromKubernetes},
+	{lazyregexp.New(`"Statement"\s*:\s*[\[{]|"UserDetailList"\s*:`), "an AWS IAM policy", fromAWS},
+	{lazyregexp.New(`(?s)"bindings"\s*:\s*\[.*"members"\s*:\s*\[`), "a Google Cloud IAM policy", fromGoogle},
 	{
-		pattern(`(?s)^\s*\{.*"realm"\s*:\s*".*"(users|roles|clients|sslRequired)"\s*:|^\s*\{.*"users"\s*:\s*\[.*"realmRoles"\s*:`),
+		lazyregexp.New(`(?s)^\s*\{.*"realm"\s*:\s*".*"(users|roles|clients|sslRequired)"\s*:|^\s*\{.*"users"\s*:\s*\[.*"realmRoles"\s*:`),
 		"a Keycloak export", fromKeycloak,
 	},
-	{pattern(`(?s)^\s*\[.*"realm"\s*:\s*"`), "a Keycloak export", strings.Replace(fromKeycloak, ".users[]", ".[].users[]?", 1)},
+	{lazyregexp.New(`(?s)^\s*\[.*"realm"\s*:\s*"`), "a Keycloak export", strings.Replace(fromKeycloak, ".users[]", ".[].users[]?", 1)},
 	{
-		pattern(`(?s)^\s*\[.*"username"\s*:.*"(emailVerified|realmRoles)"\s*:`),
+		lazyregexp.New(`(?s)^\s*\[.*"username"\s*:.*"(emailVerified|realmRoles)"\s*:`),
 		"a list of Keycloak users", strings.Replace(fromKeycloak, ".users[]", ".[]", 1),
 	},
-	{pattern(`"(clientRole|policyEnforcementMode)"\s*:`), "a partial Keycloak export", "export the whole realm, with its users"},
-	{pattern(`^\s*\{\s*("\$schema"\s*:\s*"[^"]*"\s*,\s*)?("owns"\s*:\s*\[|"(permissions|grants)"\s*:\s*\{)`), "a remit policy file", toApply},
+	{lazyregexp.New(`"(clientRole|policyEnforcementMode)"\s*:`), "a partial Keycloak export", "export the whole realm, with its users"},
+	{lazyregexp.New(`^\s*\{\s*("\$schema"\s*:\s*"[^"]*"\s*,\s*)?("owns"\s*:\s*\[|"(permissions|grants)"\s*:\s*\{)`), "a remit policy file", toApply},
 }
 
 const (
@@ -83,31 +79,31 @@ const (
 )
 
 var textKinds = []kind{
-	{pattern(`^` + comments + casbin), "a Casbin policy", "a Casbin role becomes a group, so split it into three files, with the headers " +
+	{lazyregexp.New(`^` + comments + casbin), "a Casbin policy", "a Casbin role becomes a group, so split it into three files, with the headers " +
 		"ptype,group,resource,permission (p lines of roles), ptype,principal,resource,permission (p lines of users) and ptype,principal,group (g lines); " +
 		"add ,effect if lines end in allow or deny"},
-	{pattern(`(?m)^\s*\[(request_definition|policy_definition)\]`), "a Casbin model", "the rules are in the policy file, usually policy.csv"},
-	{pattern(`(?m)^[\s-]*apiVersion:\s*["']?rbac\.authorization\.k8s\.io/`), "Kubernetes RBAC", fromKubernetes},
-	{pattern(`(?ms)^bindings:\s*^\s*- .*\bmembers:`), "a Google Cloud IAM policy", "get it with --format=json; then " + fromGoogle},
-	{pattern(`(?m)^\s*Statement:\s*\n\s*- (Effect|Sid|Action):`), "an AWS IAM policy", fromAWS},
-	{pattern(`(?m)^realm:\s`), "a Keycloak export", "convert it to JSON; then " + fromKeycloak},
-	{pattern(`(?m)^dn::? `), "LDIF", "for memberships, write a row for each member under the header principal,group"},
+	{lazyregexp.New(`(?m)^\s*\[(request_definition|policy_definition)\]`), "a Casbin model", "the rules are in the policy file, usually policy.csv"},
+	{lazyregexp.New(`(?m)^[\s-]*apiVersion:\s*["']?rbac\.authorization\.k8s\.io/`), "Kubernetes RBAC", fromKubernetes},
+	{lazyregexp.New(`(?ms)^bindings:\s*^\s*- .*\bmembers:`), "a Google Cloud IAM policy", "get it with --format=json; then " + fromGoogle},
+	{lazyregexp.New(`(?m)^\s*Statement:\s*\n\s*- (Effect|Sid|Action):`), "an AWS IAM policy", fromAWS},
+	{lazyregexp.New(`(?m)^realm:\s`), "a Keycloak export", "convert it to JSON; then " + fromKeycloak},
+	{lazyregexp.New(`(?m)^dn::? `), "LDIF", "for memberships, write a row for each member under the header principal,group"},
 	{
-		pattern(`(?m)^\s*` + sqlInsert + `|^-- (MySQL|MariaDB|PostgreSQL database) dump`),
+		lazyregexp.New(`(?m)^\s*` + sqlInsert + `|^-- (MySQL|MariaDB|PostgreSQL database) dump`),
 		"an SQL dump", `export the rows as CSV, as psql --csv -c 'SELECT ...' does`,
 	},
 	{
-		pattern(`^` + comments + `(---\s*)?((project|owns|permissions|roles|groups|grants|closed|everyone|tests):.*(\n([ \t\r#-].*)?)*)+$`),
+		lazyregexp.New(`^` + comments + `(---\s*)?((project|owns|permissions|roles|groups|grants|closed|everyone|tests):.*(\n([ \t\r#-].*)?)*)+$`),
 		"a remit policy file", toApply,
 	},
 	{
-		pattern(`^` + comments + `(---\s*\n|%YAML|- [\w.-]+:\s|([\w.-]+:( .*)?\r?\n\s*)*[\w.-]+:[ \t]*\r?\n( +|- )\S|([\w.-]+: .*\s*)+$)`),
+		lazyregexp.New(`^` + comments + `(---\s*\n|%YAML|- [\w.-]+:\s|([\w.-]+:( .*)?\r?\n\s*)*[\w.-]+:[ \t]*\r?\n( +|- )\S|([\w.-]+: .*\s*)+$)`),
 		anyYAML, "or JSON Lines, with one such object per line",
 	},
 }
 
 // isCode matches a line that has names of columns between commas, and still is not a header.
-var isCode = regexp.MustCompile(`^\s*(` + sqlInsert + `|(- )?[\w.-]+:\s+[\[{]|` + casbin + `.*\n` + comments + casbin + `)`)
+var isCode = lazyregexp.New(`^\s*(` + sqlInsert + `|(- )?[\w.-]+:\s+[\[{]|` + casbin + `.*\n` + comments + casbin + `)`)
 
 // head returns as much of a text as it takes to recognise it.
 func head(text string) string { return text[:min(len(text), 64<<10)] }
@@ -115,7 +111,7 @@ func head(text string) string { return text[:min(len(text), 64<<10)] }
 // recognise returns the first of the kinds that a text is, or nil.
 func recognise(text string, kinds []kind) *kind {
 	start := head(strings.TrimLeftFunc(text, isSpace))
-	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.pattern().MatchString(start) }); i >= 0 {
+	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.pattern.MatchString(start) }); i >= 0 {
 		return &kinds[i]
 	}
 	return nil
@@ -144,8 +140,8 @@ func describe(text string, kinds []kind) error {
 }
 
 var (
-	listStart = regexp.MustCompile(`^\[\s*([\[{"\]]|$)`)
-	innerList = regexp.MustCompile(`"([A-Za-z_]\w{0,50})"\s*:\s*\[\s*\{`)
+	listStart = lazyregexp.New(`^\[\s*([\[{"\]]|$)`)
+	innerList = lazyregexp.New(`"([A-Za-z_]\w{0,50})"\s*:\s*\[\s*\{`)
 )
 
 // isDocument reports whether a text begins with a JSON list, or with an object over several lines.

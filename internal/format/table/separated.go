@@ -3,16 +3,17 @@ package table
 import (
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // separators are those that spreadsheets and databases use. Excel takes a semicolon where the comma is for decimals.
 var separators = []rune{',', ';', '\t', '|'}
 
 // separatorLine is a first line by which Excel knows the separator.
-var separatorLine = regexp.MustCompile(`^"?sep=([^\r\n])"?[,;\t|]*(?:\r\n?|\n)`)
+var separatorLine = lazyregexp.New(`^"?sep=([^\r\n])"?[,;\t|]*(?:\r\n?|\n)`)
 
 // maxPeek is how much of a text is read to see whether it begins with a header.
 const maxPeek = 256 << 10

@@ -1,10 +1,11 @@
 package table
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A style is what the look of a cell says about its value.
@@ -56,11 +57,11 @@ func readStyles(all parts, part string) ([]style, error) {
 
 var (
 	// notDate is what a format may have beside the letters of dates: texts, colours and countries.
-	notDate = regexp.MustCompile(`"[^"]*"|\\.|_.|\*.|\[[^\]]*\]|(?i:general|am/pm|a/p)`)
+	notDate = lazyregexp.New(`"[^"]*"|\\.|_.|\*.|\[[^\]]*\]|(?i:general|am/pm|a/p)`)
 	// placeholder is one for a digit, but not of the fraction of a second.
-	placeholder = regexp.MustCompile(`(^|[^.,0])[0#]`)
-	formatToken = regexp.MustCompile(`(?s)"[^"]*"|[\\_*].|\[[^\]]*\]|(?i:general|e[+-])|.`)
-	condition   = regexp.MustCompile(`\[[<>=]`)
+	placeholder = lazyregexp.New(`(^|[^.,0])[0#]`)
+	formatToken = lazyregexp.New(`(?s)"[^"]*"|[\\_*].|\[[^\]]*\]|(?i:general|e[+-])|.`)
+	condition   = lazyregexp.New(`\[[<>=]`)
 )
 
 // parseFormat reads a format. Those that are built in have only an id (ECMA-376 part 1, 18.8.30).

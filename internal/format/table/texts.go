@@ -2,10 +2,11 @@ package table
 
 import (
 	"bytes"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A text is a string of a workbook.
@@ -75,7 +76,7 @@ func readTexts(all parts, part string) (texts []text, err error) {
 }
 
 // escape matches one code unit, or a surrogate with the unit that follows it.
-var escape = regexp.MustCompile(`_x(?:[Dd][89A-Fa-f][[:xdigit:]]{2}__x)?[[:xdigit:]]{4}_`)
+var escape = lazyregexp.New(`_x(?:[Dd][89A-Fa-f][[:xdigit:]]{2}__x)?[[:xdigit:]]{4}_`)
 
 // unescape replaces escapes such as _x000D_, which stand for UTF-16 code units that XML cannot have.
 func unescape(value string) string {

@@ -3,8 +3,9 @@ package zanzibar
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // This file parses the part of CEL that a role's conditions can express: comparisons that are joined by &&.
@@ -35,9 +36,9 @@ const maxExpression, maxParameters = 8 << 10, 50
 
 var (
 	// A string with an escape is not one token, so it is rejected.
-	celToken = regexp.MustCompile(`//[^\r\n]*|"[^"\\\n]*"|'[^'\\\n]*'|-?\d[\w.]*|\w+|[<>=!]=|&&|\|\||\S`)
+	celToken = lazyregexp.New(`//[^\r\n]*|"[^"\\\n]*"|'[^'\\\n]*'|-?\d[\w.]*|\w+|[<>=!]=|&&|\|\||\S`)
 	// celNumber has few enough digits to be the same as a double, which is how both products receive numbers.
-	celNumber = regexp.MustCompile(`^-?(?:0|[1-9]\d{0,14}|(?:0|[1-9]\d{0,8})\.\d{1,6})$`)
+	celNumber = lazyregexp.New(`^-?(?:0|[1-9]\d{0,14}|(?:0|[1-9]\d{0,8})\.\d{1,6})$`)
 	negations = map[string]string{"==": "!=", "!=": "==", "<": ">=", ">=": "<", ">": "<=", "<=": ">", "in": "not in", "not in": "in"}
 )
 

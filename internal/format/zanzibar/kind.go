@@ -3,7 +3,6 @@ package zanzibar
 import (
 	"bytes"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/remit-io/remit/internal/format/table"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A kind is what a file has.
@@ -54,14 +54,14 @@ func IsStoreIn(named encoding.Encoding, content []byte) bool {
 }
 
 var (
-	yamlLine     = regexp.MustCompile(`^["']?[\w-]+["']?\s*:(\s|$)`)
-	lateModel    = regexp.MustCompile(`^["']?(name|description|tests|assertions|validation)["']?\s*:(\s|$)`)
-	itemLine     = regexp.MustCompile(`^-(\s|$)|^\[\s*\{\s*\w+\s*:`)
-	relationKey  = regexp.MustCompile(`\brelation["']?\s*:`)
-	schemaLine   = regexp.MustCompile(`^((definition|partial)\s+[\w/]+\s*(\{|/[/*]|$)|caveat\s+[\w/]+\s*(\(|$)|use\s+\w+\s*($|;|/[/*]|use\s|definition\s|caveat\s)|import\s+["'])`)
-	relationLine = regexp.MustCompile(`^[a-z][\w/]*:\S+(#\w+@| +\w+ +)[a-z][\w/]*:\S`)
-	modelLine    = regexp.MustCompile(`^(model|module\s+[\w-]+)(\s+#.*)?$`)
-	word         = regexp.MustCompile(`\w+`)
+	yamlLine     = lazyregexp.New(`^["']?[\w-]+["']?\s*:(\s|$)`)
+	lateModel    = lazyregexp.New(`^["']?(name|description|tests|assertions|validation)["']?\s*:(\s|$)`)
+	itemLine     = lazyregexp.New(`^-(\s|$)|^\[\s*\{\s*\w+\s*:`)
+	relationKey  = lazyregexp.New(`\brelation["']?\s*:`)
+	schemaLine   = lazyregexp.New(`^((definition|partial)\s+[\w/]+\s*(\{|/[/*]|$)|caveat\s+[\w/]+\s*(\(|$)|use\s+\w+\s*($|;|/[/*]|use\s|definition\s|caveat\s)|import\s+["'])`)
+	relationLine = lazyregexp.New(`^[a-z][\w/]*:\S+(#\w+@| +\w+ +)[a-z][\w/]*:\S`)
+	modelLine    = lazyregexp.New(`^(model|module\s+[\w-]+)(\s+#.*)?$`)
+	word         = lazyregexp.New(`\w+`)
 )
 
 // kindOf recognises a file by how it begins.

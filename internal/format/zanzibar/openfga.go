@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,8 @@ import (
 
 	openfgav1 "github.com/openfga/api/proto/openfga/v1"
 	"github.com/openfga/language/pkg/go/transformer"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // Limits on one file in OpenFGA's language. Its parser has none, and takes cubic time on some texts, such as a long run of empty lines.
@@ -77,7 +78,7 @@ func parseDSL(at place, text string) (parsedFile, declarations) {
 }
 
 // syntaxError matches the first error of OpenFGA's parser, which exports its line only in the message, counted from 0.
-var syntaxError = regexp.MustCompile(`syntax error at line=(\d+), column=\d+: (.*)`)
+var syntaxError = lazyregexp.New(`syntax error at line=(\d+), column=\d+: (.*)`)
 
 // failSyntax quotes the line, because the parser's message often names only a space, or a character that cannot be seen.
 func failSyntax(at place, text string, err error) {
@@ -104,7 +105,7 @@ type typeDeclaration struct {
 	relations map[string]place
 }
 
-var declaration = regexp.MustCompile(`^\s*(module|schema|type|extend\s+type|define|condition)\s+([^\s:(]+)`)
+var declaration = lazyregexp.New(`^\s*(module|schema|type|extend\s+type|define|condition)\s+([^\s:(]+)`)
 
 // findDeclarations finds the lines that begin with a keyword. It fails if one is nested too deeply to be parsed.
 func findDeclarations(at place, text string) declarations {

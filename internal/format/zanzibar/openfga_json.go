@@ -2,14 +2,15 @@ package zanzibar
 
 import (
 	"encoding/json"
-	"regexp"
 	"strconv"
 
 	"github.com/openfga/language/pkg/go/transformer"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // jsonPosition matches where protojson has found an error.
-var jsonPosition = regexp.MustCompile(`\(line (\d+):\d+\): (.*)`)
+var jsonPosition = lazyregexp.New(`\(line (\d+):\d+\): (.*)`)
 
 // readOpenFGAJSON reads a model as the API of OpenFGA has it. Reading it as YAML first bounds its depth, and gives the lines.
 func readOpenFGAJSON(f File) *model {

@@ -1,11 +1,12 @@
 package zanzibar
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A question of a store, with the answer that it expects.
@@ -90,7 +91,7 @@ func (s *Store) parseAssertion(text string) (t tuple, values map[string]string, 
 }
 
 // holder is how SpiceDB writes who has a permission, and why: [user:anna] is <document:1#viewer>.
-var holder = regexp.MustCompile(`^\[([^\[\]]*)\]( is .*)?$`)
+var holder = lazyregexp.New(`^\[([^\[\]]*)\]( is .*)?$`)
 
 // truth has the booleans of YAML as fga reads them, in lower case.
 var truth = map[string]bool{"true": true, "yes": true, "y": true, "on": true, "false": false, "no": false, "n": false, "off": false, "": false}

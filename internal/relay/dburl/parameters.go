@@ -3,10 +3,11 @@ package dburl
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // aliases are other libraries' names for the same thing.
@@ -68,12 +69,12 @@ var unsupportedParameters = map[string]string{
 }
 
 var (
-	validName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}(\.[a-z_][a-z0-9_]*)*$`)
+	validName = lazyregexp.New(`^[a-z_][a-z0-9_]{0,62}(\.[a-z_][a-z0-9_]*)*$`)
 	// printableName also matches names such as variables[statement_timeout] and ssl-mode, but no misplaced USER:PASSWORD@HOST.
-	printableName = regexp.MustCompile(`^[a-z_][a-z0-9_.-]{0,127}(\[[a-z0-9_.]{0,63}\])*$`)
+	printableName = lazyregexp.New(`^[a-z_][a-z0-9_.-]{0,127}(\[[a-z0-9_.]{0,63}\])*$`)
 	// swallowedParameter finds one that a wrong separator has made part of a value, as in ?pgbouncer=true?sslmode=require.
-	swallowedParameter = regexp.MustCompile(`[?&;\s]\w+=|://|(?i:password)=`)
-	socketFile         = regexp.MustCompile(`^(/.*)/\.s\.PGSQL\.(\d+)$`)
+	swallowedParameter = lazyregexp.New(`[?&;\s]\w+=|://|(?i:password)=`)
+	socketFile         = lazyregexp.New(`^(/.*)/\.s\.PGSQL\.(\d+)$`)
 )
 
 func isSecret(name string) bool { return name == "password" || name == "sslpassword" }
@@ -150,7 +151,7 @@ func (u *URL) setSocketFile(path string) error {
 }
 
 // validHost matches a socket's directory, a name, an address, or nothing for the default.
-var validHost = regexp.MustCompile(`^(/.*|[A-Z]:\\.*|[\pL\pN_.-]*|[[:xdigit:].]*:[[:xdigit:].]*:[[:xdigit:]:.]*(%[\w.-]+)?)$`)
+var validHost = lazyregexp.New(`^(/.*|[A-Z]:\\.*|[\pL\pN_.-]*|[[:xdigit:].]*:[[:xdigit:].]*:[[:xdigit:]:.]*(%[\w.-]+)?)$`)
 
 func (u *URL) validateAddress() error {
 	for host := range strings.SplitSeq(u.settings["host"], ",") {

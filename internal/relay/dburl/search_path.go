@@ -1,8 +1,9 @@
 package dburl
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // pathParameters are those of Prisma, of JDBC and Django, of Rails, and of PostgreSQL.
@@ -40,7 +41,7 @@ func (u *URL) SearchPaths() (paths []SearchPath) {
 func (u *URL) OutboxSearchPath() string { return u.settings["search_path"] }
 
 // identifier also takes single quotes, because Rails puts its value into a SET statement.
-var identifier = regexp.MustCompile(`"((?:[^"]|"")*)"|'([^']*)'|([^,\s]+)`)
+var identifier = lazyregexp.New(`"((?:[^"]|"")*)"|'([^']*)'|([^,\s]+)`)
 
 func splitIdentifiers(list string) (names []string) {
 	for _, match := range identifier.FindAllStringSubmatch(list, -1) {
@@ -58,7 +59,7 @@ func lowerASCII(r rune) rune {
 }
 
 // searchPathOption has the three spellings that the server accepts. A backslash escapes a space.
-var searchPathOption = regexp.MustCompile(`(?s)(?:^|\s)(?:-c\s*|--)(?i:search[_-]path)=((?:[^\s\\]|\\.)*)`)
+var searchPathOption = lazyregexp.New(`(?s)(?:^|\s)(?:-c\s*|--)(?i:search[_-]path)=((?:[^\s\\]|\\.)*)`)
 
 // cutSearchPath returns the other options, and the value that counts.
 func cutSearchPath(options string) (rest, path string) {

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 const expectedForm = "postgres://USER:PASSWORD@HOST:PORT/DATABASE"
@@ -25,9 +26,9 @@ var postgresSchemes = []string{
 }
 
 var (
-	schemeAndRest = regexp.MustCompile(`^(?i)((?:jdbc:)?[a-z][\w+.-]*)://(.*)$`)
+	schemeAndRest = lazyregexp.New(`^(?i)((?:jdbc:)?[a-z][\w+.-]*)://(.*)$`)
 	// withoutHost is the short form of Rails and JDBC, such as postgresql:app.
-	withoutHost = regexp.MustCompile(`^((?:jdbc:)?postgres(?:ql)?):([\w-]+(?:\?.*)?)$`)
+	withoutHost = lazyregexp.New(`^((?:jdbc:)?postgres(?:ql)?):([\w-]+(?:\?.*)?)$`)
 )
 
 // A dialect has what the scheme tells about the library that a URL was written for.
@@ -99,7 +100,7 @@ func splitAddress(address string) ([]parameter, error) {
 	}, nil
 }
 
-var hostAndPort = regexp.MustCompile(`^(?:\[([^\]]+)\]|([^:\[\]]*))(?::(\d*))?$`)
+var hostAndPort = lazyregexp.New(`^(?:\[([^\]]+)\]|([^:\[\]]*))(?::(\d*))?$`)
 
 // splitHosts turns a:1,b:2 into libpq's two lists.
 func splitHosts(list string) (hosts, ports string, _ error) {
@@ -152,7 +153,7 @@ func (d dialect) withVerification(parameters []parameter) []parameter {
 	return parameters
 }
 
-var nameAndPort = regexp.MustCompile(`^[\w.-]+:\d+$`)
+var nameAndPort = lazyregexp.New(`^[\w.-]+:\d+$`)
 
 // withHostList translates SQLAlchemy's host=a:1&host=b:2. Without a port or a driver, the last host counts, as in libpq.
 func (d dialect) withHostList(parameters []parameter) []parameter {
@@ -179,7 +180,7 @@ func (d dialect) withHostList(parameters []parameter) []parameter {
 	return append(list, slices.DeleteFunc(parameters, func(p parameter) bool { return p.name == "host" })...)
 }
 
-var percentEscape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
+var percentEscape = lazyregexp.New(`%[[:xdigit:]]{2}`)
 
 // unescape keeps a percent sign that starts no escape, as Prisma and Python do.
 func unescape(text string) string {
@@ -190,8 +191,8 @@ func unescape(text string) string {
 }
 
 var (
-	keywordAndValue = regexp.MustCompile(`(?s)^([\w.]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s'\\]|\\.)(?:[^\s\\]|\\.)*)|$)\s*`)
-	backslashEscape = regexp.MustCompile(`(?s)\\(.)`)
+	keywordAndValue = lazyregexp.New(`(?s)^([\w.]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s'\\]|\\.)(?:[^\s\\]|\\.)*)|$)\s*`)
+	backslashEscape = lazyregexp.New(`(?s)\\(.)`)
 )
 
 func splitKeywords(text string) (parameters []parameter, _ error) {

@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/internal/cli"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A URL says how to connect. It does not change after Parse.
@@ -30,8 +30,8 @@ type parameter struct {
 }
 
 var (
-	placeholder     = regexp.MustCompile(`\$\{[A-Za-z_]\w*(:?-[^}]*)?\}`)
-	startOfKeywords = regexp.MustCompile(`^[\w.]+\s*=`)
+	placeholder     = lazyregexp.New(`\$\{[A-Za-z_]\w*(:?-[^}]*)?\}`)
+	startOfKeywords = lazyregexp.New(`^[\w.]+\s*=`)
 )
 
 // Parse also accepts libpq's keywords, as in "host=db dbname=app". It reads no file and no environment variable.

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 const (
@@ -26,10 +26,10 @@ const (
 )
 
 var (
-	applicationName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
-	headerName      = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]*$`)
+	applicationName = lazyregexp.New(`^[a-z0-9][a-z0-9-]{0,62}$`)
+	headerName      = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9-]*$`)
 	// reservedHeader matches the headers that hold secrets, or describe the request.
-	reservedHeader = regexp.MustCompile(`(?i)^((proxy-)?authorization|cookie|host|remit-.*|x-(original|forwarded)-(method|uri|host))$`)
+	reservedHeader = lazyregexp.New(`(?i)^((proxy-)?authorization|cookie|host|remit-.*|x-(original|forwarded)-(method|uri|host))$`)
 )
 
 // Parse reads a route table. Its errors start with the line.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A segment is one segment of a request's path.
@@ -46,9 +46,9 @@ func parseTarget(target string) (segments []segment, query string, err error) {
 var (
 	// encodedUnreserved matches an encoded letter, digit, "-", "." or "_". No client needs these, and routers that match before they
 	// decode do not recognise them.
-	encodedUnreserved = regexp.MustCompile(`(?i)%(2[de]|3[0-9]|[46][1-9a-f]|[57][0-9a]|5f)`)
+	encodedUnreserved = lazyregexp.New(`(?i)%(2[de]|3[0-9]|[46][1-9a-f]|[57][0-9a]|5f)`)
 	// escape matches what a second decoding would change. IIS also decodes %uXXXX.
-	escape = regexp.MustCompile(`(?i)%([0-9a-f]{2}|u[0-9a-f]{4})`)
+	escape = lazyregexp.New(`(?i)%([0-9a-f]{2}|u[0-9a-f]{4})`)
 )
 
 func decodeSegment(raw string) (string, error) {
@@ -86,10 +86,10 @@ func decodeSegment(raw string) (string, error) {
 func foldCase(text string) string { return strings.ToLower(strings.ToUpper(text)) }
 
 var (
-	hostName    = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
-	hostAndPort = regexp.MustCompile(`^(?:([A-Za-z0-9_.-]+?)\.?|\[([0-9A-Fa-f:.]+)\])(?::[0-9]*)?$`)
+	hostName    = lazyregexp.New(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
+	hostAndPort = lazyregexp.New(`^(?:([A-Za-z0-9_.-]+?)\.?|\[([0-9A-Fa-f:.]+)\])(?::[0-9]*)?$`)
 	// methodName has no lower case, because some frameworks convert methods to upper case and others do not.
-	methodName = regexp.MustCompile(`^[A-Z][A-Z_-]{0,31}$`)
+	methodName = lazyregexp.New(`^[A-Z][A-Z_-]{0,31}$`)
 )
 
 // parseHost returns the name in a Host header, in lower case and without a port or a trailing dot. It is empty for an IPv6 address.

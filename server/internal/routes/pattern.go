@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/server/lazyregexp"
 )
 
 // A pattern is the match of a route: [METHOD,… ][HOST]/PATH.
@@ -69,7 +69,7 @@ func parsePattern(text string) (p pattern, err error) {
 	return p, nil
 }
 
-var variableName = regexp.MustCompile(`^\{([A-Za-z_][A-Za-z0-9_]*)(\.\.\.)?\}$`)
+var variableName = lazyregexp.New(`^\{([A-Za-z_][A-Za-z0-9_]*)(\.\.\.)?\}$`)
 
 // parseParts splits a path that starts with a slash into literals and variables.
 func parseParts(path string) (parts []part, err error) {
