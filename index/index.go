@@ -122,7 +122,7 @@ func (x *Index) Walk(principal, uri string, spend func(steps int) bool) iter.Seq
 	return func(yield func(pattern, value string) bool) {
 		record, _ := x.records.Get(principal)
 		if inTree(record) {
-			x.walkTree(record, uri, spend, yield)
+			x.walkTree(record, uri, spend, yield, nil)
 			return
 		}
 		if !spend(placeSteps + len(record)/stepBytes) {
@@ -147,16 +147,13 @@ func (x *Index) WalkEach(
 ) {
 	record, goesOn := x.records.Get(principal)
 	goesOn = spend(placeSteps) && goesOn
+	if goesOn && inTree(record) {
+		x.walkTreeEach(record, n, uriAt, spend, yield)
+		return
+	}
 	isWild := strings.Contains(record, Wildcard)
 	for i := 0; i < n && goesOn && spend(1+len(record)/stepBytes); i++ {
 		uri := uriAt(i)
-		if inTree(record) {
-			x.walkTree(record, uri, spend, func(pattern, value string) bool {
-				goesOn = yield(i, pattern, value)
-				return goesOn
-			})
-			continue
-		}
 		for off := 0; off < len(record) && goesOn; {
 			pattern, value, next := entryAt(record, off)
 			last := len(pattern) - 1 // paths mostly differ at the end
@@ -166,17 +163,22 @@ func (x *Index) WalkEach(
 	}
 }
 
-func (x *Index) walkTree(prefix, uri string, spend func(steps int) bool, yield func(pattern, value string) bool) {
+// walkTree is Walk for a principal in byPrincipal. It sets sawWildcard, which may be nil, if it looks at a pattern with a wildcard.
+func (x *Index) walkTree(prefix, uri string, spend func(steps int) bool, yield func(pattern, value string) bool, sawWildcard *bool) {
 	var keys [keySpace]byte
 	space := leapSpace(keys[:], prefix, uri)
 	var c cursor
 	c.seek(&x.byPrincipal, prefix)
-	for places := 0; !c.atEnd && strings.HasPrefix(c.key, prefix) && spend(placeSteps+len(uri)/stepBytes); places++ {
+	steps := placeSteps + len(uri)/stepBytes
+	for places := 0; !c.atEnd && strings.HasPrefix(c.key, prefix) && spend(steps); places++ {
 		if places == MaxCovering {
 			yield("", "")
 			return
 		}
 		pattern := c.key[len(prefix):]
+		if sawWildcard != nil && strings.Contains(pattern, Wildcard) {
+			*sawWildcard = true
+		}
 		if Covers(pattern, uri) {
 			if !yield(pattern, c.value) {
 				return
