@@ -65,8 +65,8 @@ func (c ruleCheck) bypassedPass() string {
 	if c.rule.kind != planner.Link || !c.rule.hasLimits() {
 		return ""
 	}
-	if slices.ContainsFunc(c.source.rules, c.rule.isCoveredBy) {
-		return "restricts nothing, because another rule links the same rows to the same parent without a limit: " +
+	if slices.ContainsFunc(c.source.rules, c.isVoidedBy) {
+		return "restricts nothing, because another rule can link the same rows to the same parent without a limit: " +
 			"give that rule an if that excludes the restricted rows, as in if: not restricted"
 	}
 	if !c.rule.has(permissionSlot) {
@@ -75,11 +75,38 @@ func (c ruleCheck) bypassedPass() string {
 	return c.grantsAboveLink()
 }
 
-// isCoveredBy reports whether another rule yields a plain link wherever this one yields its own.
-func (r *rule) isCoveredBy(other *rule) bool {
-	isSame := func(a, b *template) bool { return a.text == b.text }
-	isPlain := other.kind == planner.Link && !other.hasLimits() && !other.has(untilSlot)
-	return isPlain && (other.If == "" || other.If == r.If) &&
-		slices.EqualFunc(r.templates[resourceSlot], other.templates[resourceSlot], isSame) &&
-		slices.EqualFunc(r.templates[parentSlot], other.templates[parentSlot], isSame)
+// isVoidedBy reports whether another rule yields a plain link between the same resources, and does not leave out this one's rows.
+func (c ruleCheck) isVoidedBy(other *rule) bool {
+	if other.kind != planner.Link || other.hasLimits() || other.has(untilSlot) {
+		return false
+	}
+	if !c.rule.sharesTemplate(other, resourceSlot) || !c.rule.sharesTemplate(other, parentSlot) {
+		return false
+	}
+	if other.If == "" || other.If == c.rule.If {
+		return true
+	}
+	// A limited link for all rows is the default, to which the other rule makes its exceptions.
+	return c.rule.If != "" && !c.canBeExcludedBy(other)
+}
+
+// sharesTemplate reports whether two rules have an alternative of a field in common.
+func (r *rule) sharesTemplate(other *rule, s slot) bool {
+	return slices.ContainsFunc(r.templates[s], func(own *template) bool {
+		return slices.ContainsFunc(other.templates[s], func(t *template) bool { return t.text == own.text })
+	})
+}
+
+// canBeExcludedBy reports whether the condition of another rule reads a column that decides whether a row has this rule's limited link.
+func (c ruleCheck) canBeExcludedBy(other *rule) bool {
+	s := c.source
+	deciding := slices.Clone(s.outputs[s.ifs[c.rule]].reads)
+	for _, t := range slices.Concat(c.rule.templates[permissionSlot], c.rule.templates[roleSlot]) {
+		for _, p := range t.parts {
+			deciding = append(deciding, s.outputs[s.placeholders[p.name]].reads...)
+		}
+	}
+	return slices.ContainsFunc(s.outputs[s.ifs[other]].reads, func(read reference) bool {
+		return slices.ContainsFunc(deciding, func(r reference) bool { return r.sql() == read.sql() })
+	})
 }

@@ -114,18 +114,23 @@ func TestCheckLimits(t *testing.T) {
 	)
 	p := checkedPolicy(t, false)
 	for rules, want := range map[string]string{
-		link + `, holders_of: read, up_to: viewer}`:          "",
-		link + `, holders_of: "read {a}"}`:                   "error: cannot work for any row",
-		link + `, up_to: "{uid}"}`:                           "error: would take for an ID",
-		link + `, up_to: "r@/other"}`:                        "error: whose scope contains",
-		link + `, up_to: "share:{a}"}`:                       "warning: no rule or policy defines a role",
-		link + `, holders_of: "pass.{a}"}`:                   "warning: no rule or policy defines a permission",
-		link + `, if: id <= 9}, ` + restricted:               "",
-		link + `, up_to: viewer}, ` + restricted:             "",
-		link + `}, ` + link + `, up_to: viewer}`:             "unsafe: restricts nothing",
-		link + `}, ` + restricted:                            "unsafe: restricts nothing",
-		link + `, if: id > 9}, ` + restricted:                "unsafe: restricts nothing",
-		`grant: {to: a, role: viewer, on: .}, ` + restricted: "unsafe: hides nothing",
+		link + `, holders_of: read, up_to: viewer}`:                              "",
+		link + `, holders_of: "read {a}"}`:                                       "error: cannot work for any row",
+		link + `, up_to: "{uid}"}`:                                               "error: would take for an ID",
+		link + `, up_to: "r@/other"}`:                                            "error: whose scope contains",
+		link + `, up_to: "share:{a}"}`:                                           "warning: no rule or policy defines a role",
+		link + `, holders_of: "pass.{a}"}`:                                       "warning: no rule or policy defines a permission",
+		link + `, if: id <= 9}, ` + restricted:                                   "",
+		link + `, up_to: viewer}, ` + restricted:                                 "",
+		link + `}, ` + link + `, up_to: viewer}`:                                 "unsafe: restricts nothing",
+		link + `}, ` + restricted:                                                "unsafe: restricts nothing",
+		link + `, if: id > 9}, ` + restricted:                                    "unsafe: restricts nothing",
+		link + `, if: a = 'x'}, ` + restricted:                                   "unsafe: restricts nothing",
+		link + `, if: a = 'x' and id <= 9}, ` + restricted:                       "",
+		link + `, if: a = 'x'}, ` + link + `, holders_of: read}`:                 "",
+		link + `, if: a is null}, ` + link + `, up_to: "share:{a}", if: id > 9}`: "warning: no rule or policy defines a role",
+		`link: {from: "./folder/{id}", to: {first: ["./folder/{maybe}", "./folder/0"]}}, ` + restricted: "unsafe: restricts nothing",
+		`grant: {to: a, role: viewer, on: .}, ` + restricted:                                            "unsafe: hides nothing",
 	} {
 		expectFinding(t, withTenant, rules, want, p)
 	}
