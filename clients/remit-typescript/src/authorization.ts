@@ -311,12 +311,12 @@ export class Setup<Request> {
   }
 
   authorizer(subject: Subject, own: JobOptions, owner?: RequestOwner): Authorizer {
-    const options: AuthorizerOptions & Owned = {
-      ...this.options,
+    // V8 is slow to add properties after a spread.
+    const options: AuthorizerOptions & Owned = Object.assign({}, this.options, {
       tenant: own.tenant,
       values: own.values,
       [ownerKey]: { failsFast: this.#failsFast, ...owner },
-    };
+    });
     return new Authorizer(this.#remit, this.#db, subject, options);
   }
 

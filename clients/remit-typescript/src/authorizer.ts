@@ -1,6 +1,7 @@
 import type { Explanation } from './access.js';
 import type { Question, Remit } from './client.js';
 import { type Database, type Driver, driverOf, type NoMapping, noMapping } from './database.js';
+import { Decisions, questionOf, type Target } from './decisions.js';
 import { invalid } from './errors.js';
 import { explainDecision, type ExplainedDecision, shadowDecision } from './explained-decision.js';
 import { parentsField } from './links.js';
@@ -14,11 +15,9 @@ import type { SearchFilter, SearchIndex } from './search-filter.js';
 import { callerKey, type CallerOptions, compare, isInShadow, sessionOf } from './session.js';
 import { atLeast, isSet } from './settings.js';
 import { decisionOf, shadowTimeoutMs } from './shadow.js';
-import { type Subject, subjectFields, uri, type Values } from './subject.js';
+import { type Subject, uri, type Values } from './subject.js';
 import { quote } from './text.js';
 
-/** Bounds the memory of an authorizer in a batch job. */
-const maxDecisions = 100_000;
 const untypedKinds = new Map([['ip', 'ip']]);
 
 export interface AuthorizerOptions {
@@ -59,7 +58,7 @@ export interface RequestOwner {
 /** What an authorizer shares with its siblings, and with those that `using` returns. */
 interface Memory {
   relay: RelayState;
-  decisions: Map<string, boolean>;
+  decisions: Decisions;
 }
 
 /** A generated type. */
@@ -69,8 +68,13 @@ export interface Type<Row, Permission extends string> {
 /** Keeps a misspelt permission or an incomplete row from widening a type parameter, as `NoInfer` does from TypeScript 5.4. */
 export type Given<T> = [T][T extends unknown ? 0 : never];
 type ListOptions<Options> = Omit<Options, keyof ReadOptions | 'values' | 'below'>;
-type PathCheckOptions = Omit<Check, 'permission' | 'resource'>;
-type Check = Omit<Question, 'subject'>;
+type PathCheckOptions = Omit<Question, 'subject' | 'permission' | 'resource'>;
+
+/** Each permission on each target. The results are in the order of the targets, and then of the permissions. */
+interface Checks {
+  readonly permissions: readonly string[];
+  readonly targets: readonly Target[];
+}
 
 /**
  * Makes the checks of one request as fresh as a database with a mapping. By default, it reflects every mapped
@@ -106,7 +110,9 @@ export class Authorizer {
       );
     if (!uri(tenant).startsWith('/'))
       throw invalid('INVALID_SETTING', `invalid tenant ${quote(tenant)}: expected a path such as /ws/1`);
-    [this.#remit, this.#tenant, this.#values] = [remit, tenant, values];
+    this.#remit = remit;
+    this.#tenant = tenant;
+    this.#values = values;
     this.#options = { ...options };
     const owner = this.#options[ownerKey];
     this.#settings = {
@@ -122,7 +128,7 @@ export class Authorizer {
     this.#db = isNoMapping(db) ? undefined : driverOf(db);
     this.#callOptions = { [callerKey]: { failsFast: owner?.failsFast, assumesNoMapping: !this.#db } };
     const sibling = owner?.sibling;
-    this.#memory = sibling ? sibling.#memory : { relay: new RelayState(this.#settings), decisions: new Map() };
+    this.#memory = sibling ? sibling.#memory : { relay: new RelayState(this.#settings), decisions: new Decisions() };
   }
 
   /**
@@ -205,9 +211,10 @@ export class Authorizer {
   /** Like `prefetch`, for `checkPath`. */
   prefetchPaths(permissions: readonly string[], resources: readonly string[]): Promise<void> {
     const values = this.#valuesFor(untypedKinds);
-    return this.#prefetch(() =>
-      resources.flatMap((resource) => permissions.map((permission) => ({ permission, resource, values }))),
-    );
+    return this.#prefetch(() => ({
+      permissions,
+      targets: resources.flatMap((resource) => ({ resource, values })),
+    }));
   }
 
   /** Returns a filter that selects the tenant's rows that checks allow. The API key must be allowed to read grants. */
@@ -272,7 +279,7 @@ export class Authorizer {
    */
   async refresh(): Promise<boolean> {
     this.#memory.relay = new RelayState(this.#settings);
-    this.#memory.decisions = new Map();
+    this.#memory.decisions = new Decisions();
     if (!this.#settings.session.shadow) await this.token();
     return !this.#memory.relay.isPending;
   }
@@ -300,10 +307,11 @@ export class Authorizer {
   }
 
   #valuesFor(kinds: ReadonlyMap<string, string>, more?: Values): Values {
-    const all = Object.entries({ ...this.#values, ...more });
-    return Object.fromEntries(
-      all.map(([name, value]) => [name, kinds.get(name) === 'ip' ? plainAddress(String(value)) : value]),
-    );
+    const all = { ...this.#values, ...more };
+    for (const name of Object.keys(all)) {
+      if (kinds.get(name) === 'ip') all[name] = plainAddress(String(all[name]));
+    }
+    return all;
   }
 
   #bind<Row, P extends string>(
@@ -311,14 +319,17 @@ export class Authorizer {
     asked: readonly P[],
     rows: readonly Row[],
     options: RowCheckOptions = {},
-  ): Check[] {
+  ): Checks {
     const values = binder.requestValues({ ...options, values: this.#valuesFor(binder.requestKinds) });
-    const bound = [...rows].map((row) => binder.bind(row, values, options.extraParents));
-    return bound.flatMap((about) => asked.map((permission) => ({ permission: binder.declared(permission), ...about })));
+    const targets = [...rows].map((row) => binder.bind(row, values, options.extraParents));
+    return { permissions: asked.map(binder.declared), targets };
   }
 
-  #bindPath(permission: string, resource: string, { parents, values }: PathCheckOptions): Check[] {
-    return [{ permission, resource, parents, values: this.#valuesFor(untypedKinds, values) }];
+  #bindPath(permission: string, resource: string, { parents, values }: PathCheckOptions): Checks {
+    return {
+      permissions: [permission],
+      targets: [{ resource, parents, values: this.#valuesFor(untypedKinds, values) }],
+    };
   }
 
   #list<Row, P extends string, T>(
@@ -345,77 +356,88 @@ export class Authorizer {
     return this.#db ? relay.readAt(token, call) : call();
   }
 
-  #check(options: ExpectedOption, bind: () => Check[]): Promise<boolean> {
-    return this.#translating(() => {
+  async #check(options: ExpectedOption, bind: () => Checks): Promise<boolean> {
+    try {
       const expected = decisionOf(options);
+      // A page can have hundreds of prefetched checks, so the usual case goes through few promises.
+      if (expected === undefined) return (await this.#decide(bind(), false))[0] === true;
       const decide = async (isShadow: boolean) => (await this.#decide(bind(), isShadow, expected))[0] === true;
-      return compare(this.#remit, expected, decide);
-    });
+      return await compare(this.#remit, expected, decide);
+    } catch (error) {
+      return this.#fail(error);
+    }
   }
 
   /** Makes the check first, so that it waits, fails and remembers exactly as a check does. */
-  async #explain(options: ExpectedOption, bind: () => Check[]): Promise<ExplainedDecision> {
-    let checks: Check[] = []; // bound once, because an unsaved row gets another ID each time
+  async #explain(options: ExpectedOption, bind: () => Checks): Promise<ExplainedDecision> {
+    let checks: Checks = { permissions: [], targets: [] }; // bound once, because an unsaved row gets another ID each time
     const allowed = await this.#check(options, () => {
       checks = bind();
       return checks;
     });
-    const [check] = checks;
+    const [permission = ''] = checks.permissions;
+    const [target] = checks.targets;
     // Only shadow mode gets past a row that cannot be bound.
-    if (!check || isInShadow(this.#remit, decisionOf(options))) return shadowDecision(allowed);
-    return this.#translating(() => explainDecision(allowed, this.#explanation(check, allowed)));
+    if (!target || isInShadow(this.#remit, decisionOf(options))) return shadowDecision(allowed);
+    return this.#translating(() => explainDecision(allowed, this.#explanation(permission, target, allowed)));
   }
 
   /** Reads a state that is as fresh as the one that has decided the check. */
-  async #explanation(check: Check, allowed: boolean): Promise<Explanation> {
+  async #explanation(permission: string, target: Target, allowed: boolean): Promise<Explanation> {
     const { subject, session } = this.#settings;
     const { relay } = this.#memory;
     session.requireAvailable(this.#options[ownerKey]?.failsFast); // a remembered check has not noticed an outage
     const point = await relay.cover(
       this.#db,
-      pathsOf([check]),
+      pathsOf([target]),
       allowed ? Coverage.ownRevocations : Coverage.ownChanges,
     );
-    const { permission, resource, parents, values } = check;
+    const { resource, parents, values } = target;
     return this.#readAt(relay, point.token, () =>
       this.#remit.explain(subject, permission, resource, { parents, values, ...point, ...this.#callOptions }),
     );
   }
 
-  async #prefetch(bind: () => Check[]): Promise<void> {
+  async #prefetch(bind: () => Checks): Promise<void> {
     const { shadow } = this.#settings.session;
     if (shadow) await shadow.run(() => this.#decide(bind(), true));
     else await this.#translating(() => this.#decide(bind(), false));
   }
 
   /** Sends the checks that it does not remember, and one whose mismatch a node must record. */
-  async #decide(checks: readonly Check[], isShadow: boolean, expected?: boolean): Promise<boolean[]> {
+  async #decide({ permissions, targets }: Checks, isShadow: boolean, expected?: boolean): Promise<boolean[]> {
+    if (permissions.length === 0) return [];
     const { subject, session } = this.#settings;
-    if (this.#memory.decisions.size > maxDecisions) this.#memory.decisions = new Map();
-    const known = this.#memory.decisions; // which refresh replaces, so that a call in flight adds nothing to the new ones
-    const open = new Map<string, Question>();
-    const keys = checks.map((check) => {
-      const { parents = [] } = parentsField(check.parents);
-      // A decision for shadow mode may be stale.
-      const key = JSON.stringify([
-        isShadow,
-        check.permission,
-        uri(check.resource),
-        parents,
-        subjectFields(subject, check.values),
-      ]);
-      if (!known.has(key) || (expected !== undefined && expected !== known.get(key))) {
-        open.set(key, { ...check, subject, ...(expected !== undefined && { expected }) });
-      } else if (expected !== undefined) {
-        session.agreements.add();
+    if (this.#memory.decisions.isFull) this.#memory.decisions = new Decisions();
+    const { decisions } = this.#memory; // which refresh replaces, so that a call in flight adds nothing to the new ones
+    const asked = permissions.length > 1 ? [...new Set(permissions)] : permissions;
+    const rows = targets.map((target) => ({ target, known: decisions.of(isShadow, subject, target) }));
+    const open: { question: Question; known: Map<string, boolean> }[] = [];
+    const distinct = rows.length > 1 ? new Map(rows.map((row) => [row.known, row])).values() : rows;
+    for (const { target, known } of distinct) {
+      for (const permission of asked) {
+        const decision = known.get(permission);
+        if (decision === undefined || (expected !== undefined && expected !== decision)) {
+          const question = questionOf(subject, permission, target);
+          if (expected !== undefined) question.expected = expected;
+          open.push({ question, known });
+        } else if (expected !== undefined) {
+          session.agreements.add();
+        }
       }
-      return key;
-    });
-    if (open.size > 0) {
-      const results = await this.#ask([...open.values()], isShadow);
-      [...open.keys()].forEach((key, i) => known.set(key, results[i] === true));
     }
-    return keys.map((key) => known.get(key) === true);
+    if (open.length > 0) {
+      const results = await this.#ask(
+        open.map(({ question }) => question),
+        isShadow,
+      );
+      open.forEach(({ question, known }, i) => decisions.remember(known, question.permission, results[i] === true));
+    }
+    const allowed: boolean[] = [];
+    for (const { known } of rows) {
+      for (const permission of permissions) allowed.push(known.get(permission) === true);
+    }
+    return allowed;
   }
 
   /** Sends checks, and waits for new access only if remit denies one. */
@@ -424,7 +446,7 @@ export class Authorizer {
     const timeoutMs = isShadow ? shadowTimeoutMs : undefined;
     const send = (batch: Question[], point?: ReadPoint): Promise<boolean[]> =>
       this.#readAt(relay, point?.token, () =>
-        this.#remit.checkMany(batch, { ...point, timeoutMs, ...this.#callOptions }),
+        this.#remit.checkMany(batch, { timeoutMs, ...point, ...this.#callOptions }),
       );
     if (isShadow && !this.#settings.session.follow) return send(questions); // shadow mode leaves the database alone
 
@@ -453,11 +475,17 @@ function isNoMapping(db: Database | NoMapping): db is NoMapping {
 }
 
 /** Returns the resources and parents of checks. */
-function pathsOf(checks: readonly Check[]): string[] {
-  return checks.flatMap((check) => {
-    const { parents = [] } = parentsField(check.parents);
-    return [check.resource, ...parents.map((link) => link.parent_uri)];
-  });
+function pathsOf(checks: readonly Target[]): string[] {
+  const paths: string[] = [];
+  let previous: Target | undefined;
+  for (const check of checks) {
+    const isSameRow = previous && check.parents === previous.parents && check.resource === previous.resource;
+    if (isSameRow) continue;
+    previous = check;
+    paths.push(check.resource);
+    for (const link of parentsField(check.parents).parents ?? []) paths.push(link.parent_uri);
+  }
+  return paths;
 }
 
 /** Drops a port and a zone. An address that is missing meets no condition, but an invalid one fails the check. */

@@ -22,6 +22,8 @@ export class Cache {
   readonly #attempts: Attempts;
   readonly #settings: CacheSettings;
   readonly #answers = new Map<string, boolean>();
+  /** A new iterator would step over all evicted entries again. This one is dropped with them, or it would retain their memory. */
+  #evictionOrder: Iterator<string, undefined> | undefined;
   readonly #closing = new AbortController();
   #place: Token | undefined;
   /** The place has all changes that were confirmed before this moment. */
@@ -51,15 +53,20 @@ export class Cache {
     // An answer from before the place may miss a change that the cache will not hear of again.
     if (!this.#place || !isAtLeast(token, this.#place) || byteLength(question) > maxQuestionBytes) return;
     this.#answers.set(question, allowed);
-    for (const oldest of this.#answers.keys()) {
-      if (this.#answers.size <= this.#settings.maxEntries) break;
-      this.#answers.delete(oldest);
-    }
+    if (this.#answers.size <= this.#settings.maxEntries) return;
+    this.#evictionOrder ??= this.#answers.keys();
+    const oldest = this.#evictionOrder.next();
+    if (!oldest.done) this.#answers.delete(oldest.value);
   }
 
   close(): void {
     this.#closing.abort();
+    this.#clear();
+  }
+
+  #clear(): void {
     this.#answers.clear();
+    this.#evictionOrder = undefined;
   }
 
   async #follow(): Promise<void> {
@@ -91,12 +98,12 @@ export class Cache {
       this.#place = tokenOf(answer);
       this.#confirmedAt = sentAt;
       if (!changed) return waitMs;
-      this.#answers.clear();
+      this.#clear();
       return Math.min(waitMs, afterChangeMs);
     } catch {
       // Questions go to the nodes now, so their callers hear what is wrong.
       this.#place = undefined;
-      this.#answers.clear();
+      this.#clear();
       return Math.max(waitMs, afterErrorMs);
     }
   }

@@ -131,16 +131,24 @@ export class Remit extends Queries {
   }
 
   #checkMany(questions: readonly Question[], options: QuestionOptions): Promise<boolean[]> {
+    // The checks of one row follow each other, and have the same objects. These are converted only once.
+    let previous: { question: Question; fields: QuestionFields } | undefined;
     const all = questions.map((question, place) => {
       const { subject, permission, resource, values, parents } = question;
       try {
         const expected = decisionOf(question);
-        const subjectAndValues = subjectFields(subject, options.values ? { ...options.values, ...values } : values);
-        return {
-          ...questionFields(subjectAndValues, permission, resource),
-          ...parentsField(options.parents, parents),
-          ...(expected !== undefined && { expected }),
-        };
+        let fields: QuestionFields;
+        if (previous && differsOnlyInPermission(question, previous.question)) {
+          fields = { ...previous.fields, permission: name(permission, 'permission') };
+        } else {
+          const subjectAndValues = subjectFields(subject, options.values ? { ...options.values, ...values } : values);
+          fields = Object.assign(
+            questionFields(subjectAndValues, permission, resource),
+            parentsField(options.parents, parents),
+          );
+          previous = { question, fields };
+        }
+        return expected === undefined ? fields : { ...fields, expected };
       } catch (error) {
         throw numbered(error, 'question', place);
       }
@@ -508,6 +516,10 @@ export class Remit extends Queries {
     );
     return recordsOf(pages, kind);
   }
+}
+
+function differsOnlyInPermission(a: Question, b: Question): boolean {
+  return a.values === b.values && a.parents === b.parents && a.subject === b.subject && a.resource === b.resource;
 }
 
 function questionFields(subject: SubjectFields, permission: string, resource: unknown): QuestionFields {

@@ -1,5 +1,5 @@
 // The three calls that answer with yes or no, and how long lists are split for them.
-import { type Answer, errorOf, field, isBoolean, isObjects, isStrings, unexpected } from './answer.js';
+import { type Answer, errorOf, field, isBoolean, isObject, isObjects, isStrings, unexpected } from './answer.js';
 import { numbered } from './errors.js';
 import type { SubjectFields } from './subject.js';
 import { byteLength } from './text.js';
@@ -7,6 +7,10 @@ import { byteLength } from './text.js';
 const maxQuestions = 1000;
 const maxTexts = 10_000;
 const maxBytes = (1 << 20) - 1024; // the rest is for the project and the token
+/** As in `\u001f`. */
+const maxBytesPerCharacter = 6;
+/** As for `false,`. Quotes and brackets take less. */
+const maxPunctuationBytes = 6;
 
 export interface QuestionFields extends SubjectFields {
   permission: string;
@@ -79,6 +83,7 @@ export const filter: Method = {
 
 /** Splits questions into requests that a node takes. */
 export function inParts(questions: readonly Asked[], method: Method): Part[] {
+  if (surelyFits(questions)) return [questions];
   const parts: [Asked, ...Asked[]][] = [];
   let size = { texts: 0, bytes: 0 };
   for (const question of questions) {
@@ -93,14 +98,48 @@ export function inParts(questions: readonly Asked[], method: Method): Part[] {
     }
     parts.push([question]);
     // Every part of a filter needs all of its parents, so smaller parts would not help.
-    if (questions.length > 1)
-      size = sizeOf(method === filter ? { ...question.fields, parents: undefined } : question.fields);
+    size = sizeOf(method === filter ? { ...question.fields, parents: undefined } : question.fields);
   }
   return parts;
 }
 
+interface Size {
+  texts: number;
+  bytes: number;
+}
+
+/** Spares most lists the cost of serializing each question just to measure it. */
+function surelyFits(questions: readonly Asked[]): questions is Part {
+  if (questions.length === 1) return true; // it cannot be split
+  if (questions.length === 0 || questions.length > maxQuestions) return false;
+  const bound = { texts: 0, bytes: 0 };
+  for (const { fields } of questions) {
+    if (!addUpperBound(bound, fields) || bound.texts > maxTexts || bound.bytes > maxBytes) return false;
+  }
+  return true;
+}
+
+/** Returns false if it does not know a value's size. */
+function addUpperBound(size: Size, value: unknown): boolean {
+  size.bytes += maxPunctuationBytes;
+  if (typeof value === 'boolean') return true;
+  if (typeof value === 'string') {
+    size.texts++;
+    size.bytes += maxBytesPerCharacter * value.length;
+    return true;
+  }
+  if (Array.isArray(value)) return value.every((item) => addUpperBound(size, item));
+  if (!isObject(value)) return false;
+  for (const name in value) {
+    if (!addUpperBound(size, name) || !addUpperBound(size, value[name])) return false;
+  }
+  return true;
+}
+
 /** It counts the names of fields as texts too, which is on the safe side. */
-function sizeOf(value: unknown): { texts: number; bytes: number } {
+function sizeOf(value: unknown): Size {
   const json = JSON.stringify(value);
-  return { texts: json.split('"').length >> 1, bytes: byteLength(json) + 1 };
+  let quotes = 0;
+  for (let at = json.indexOf('"'); at >= 0; at = json.indexOf('"', at + 1)) quotes++;
+  return { texts: (quotes + 1) >> 1, bytes: byteLength(json) + 1 };
 }

@@ -46,11 +46,6 @@ export interface ReadPoint {
   readonly freshMapping: string | undefined;
 }
 
-interface CoveredScope {
-  readonly scope: string;
-  reached: Coverage;
-}
-
 const ignore = () => {};
 
 export interface RelaySettings {
@@ -70,7 +65,7 @@ export class RelayState {
   stalenessMs = 0;
   readonly #settings: RelaySettings;
   /** The paths for which the request has finished waiting. */
-  readonly #scopes: CoveredScope[] = [];
+  readonly #scopes = new Map<string, Coverage>();
   #token: string | undefined;
   #mapping: string | undefined;
   #horizon: Answer = {};
@@ -111,10 +106,19 @@ export class RelayState {
     return covered;
   }
 
-  #covering(path: string, needed: Coverage): CoveredScope | undefined {
-    return this.#scopes.find(
-      ({ scope, reached }) => reached >= needed && (scope === '/' || `${path}/`.startsWith(`${scope}/`)),
-    );
+  /** Returns the nearest scope on or above a path that has reached a coverage. */
+  #covering(path: string, needed: Coverage): string | undefined {
+    if (this.#scopes.size === 0) return undefined;
+    for (let end = path.length; end > 0; end = path.lastIndexOf('/', end - 1)) {
+      const scope = path.slice(0, end);
+      if (this.#hasReached(scope, needed)) return scope;
+    }
+    return this.#hasReached('/', needed) ? '/' : undefined;
+  }
+
+  #hasReached(scope: string, needed: Coverage): boolean {
+    const reached = this.#scopes.get(scope);
+    return reached !== undefined && reached >= needed;
   }
 
   /** A query that is only for new access may fail, because the application's transaction may have ended. */
@@ -125,7 +129,7 @@ export class RelayState {
       const earlier = this.#covering(path, Coverage.ownRevocations);
       const isUnknown = error instanceof RemitError && error.reason === 'FRESHNESS_UNKNOWN';
       if (!earlier || needed !== Coverage.ownChanges || !isUnknown) throw error;
-      earlier.reached = needed;
+      this.#scopes.set(earlier, needed);
     }
   }
 
@@ -178,7 +182,7 @@ export class RelayState {
     const isDenialFinal = this.#waitedMs >= this.#waitLimitMs(found, Coverage.ownChanges);
     const widest = found.coversAllUsers ? Coverage.allChanges : Coverage.ownChanges;
     const reached = isDenialFinal && needed !== Coverage.allChanges ? widest : needed;
-    this.#scopes.push({ scope: found.scope, reached });
+    if (!this.#hasReached(found.scope, reached)) this.#scopes.set(found.scope, reached);
     this.isPending ||= found.pending;
   }
 

@@ -1,6 +1,7 @@
 // The runtime of the code that `remit generate` writes.
 import type { Holders } from './access.js';
 import type { Question, Remit } from './client.js';
+import { questionOf, type Target } from './decisions.js';
 import { invalid, shareAcrossCopies } from './errors.js';
 import { explainDecision, type ExplainedDecision, shadowDecision } from './explained-decision.js';
 import type { Link, Parents } from './links.js';
@@ -13,7 +14,7 @@ import { type Kind, parsePart, parsePath, randomId, RowReader, textOf } from './
 import type { SearchFilter, SearchIndex } from './search-filter.js';
 import { compare, isInShadow } from './session.js';
 import { decisionOf } from './shadow.js';
-import type { Subject } from './subject.js';
+import { setValue, type Subject } from './subject.js';
 import { quote } from './text.js';
 
 /** The options of a call, with the declared request values. Parents come only from the row. */
@@ -103,7 +104,7 @@ export interface Binder<Row, Permission extends string> {
   readonly requestKinds: ReadonlyMap<string, Kind>;
   declared: (permission: Permission) => Permission;
   requestValues: (options: { values?: object | undefined }) => Record<string, string>;
-  bind: (row: Row, values: Record<string, string>, extraParents?: Parents) => Omit<Question, 'subject' | 'permission'>;
+  bind: (row: Row, values: Record<string, string>, extraParents?: Parents) => Target;
   denial: (permission: Permission, row: Row) => AccessDeniedError;
 }
 
@@ -165,7 +166,7 @@ export function resourceType<Row, Permission extends string, Values extends obje
       ? { resource, parent: parsePath(link) }
       : { resource: parsePath(link.resource), parent: parsePath(link.parent) },
   );
-  const rowValues = Object.entries(values).map(([key, template]) => [key, parsePart(template)] as const);
+  const rowValues = Object.entries(values).map(([key, template]) => ({ key, part: parsePart(template) }));
   const requestKinds = new Map(Object.entries(declaration.requestValues ?? {}));
 
   // Callers without types could pass anything, and to `who`, no permission means any.
@@ -178,7 +179,9 @@ export function resourceType<Row, Permission extends string, Values extends obje
   function requestValues(options: { values?: object | undefined }): Record<string, string> {
     if ('parents' in options)
       throw invalid('INVALID_LINK', `parents is not an option: declare them in the type ${name}, or use extraParents`);
-    const given = Object.entries(options.values ?? {}).filter(([, value]) => value !== undefined && value !== null);
+    const all = Object.entries(options.values ?? {});
+    if (all.length === 0) return {};
+    const given = all.filter(([, value]) => value !== undefined && value !== null);
     const texts = given.map(([key, value]) => {
       const wrong = (problem: string) => invalid('INVALID_VALUE', `value ${quote(key)} ${problem}`, { name: key });
       const kind = requestKinds.get(key);
@@ -198,16 +201,16 @@ export function resourceType<Row, Permission extends string, Values extends obje
     }
   }
 
-  function bind(row: Row, shared: Record<string, string>, extraParents: Parents = []) {
+  function bind(row: Row, shared: Record<string, string>, extraParents?: Parents) {
     const reader = readerOf(row);
-    return {
-      resource: reader.path(resource),
-      parents: [
-        links.map((link) => ({ resource: reader.parent(link.resource), parent: reader.parent(link.parent) })),
-        extraParents,
-      ].flat(),
-      values: { ...shared, ...Object.fromEntries(rowValues.map(([key, part]) => [key, reader.value(part)])) },
-    };
+    const uri = reader.path(resource);
+    const own: Parents = links.map((link) => ({
+      resource: link.resource === resource ? uri : reader.parent(link.resource),
+      parent: reader.parent(link.parent),
+    }));
+    const all: Record<string, string | null> = { ...shared };
+    for (const { key, part } of rowValues) setValue(all, key, reader.value(part));
+    return { resource: uri, parents: extraParents === undefined ? own : own.concat(extraParents), values: all };
   }
 
   function checkAll(
@@ -219,8 +222,11 @@ export function resourceType<Row, Permission extends string, Values extends obje
   ): Promise<boolean[]> {
     const shared = requestValues(options);
     // map would skip a hole in the list, and each later row would get the result of another.
-    const bound = [...rows].map((row) => bind(row, shared));
-    const questions = bound.flatMap((about) => asked.map((permission) => ({ subject, permission, ...about })));
+    const questions: Question[] = [];
+    for (const row of rows) {
+      const target = bind(row, shared);
+      for (const permission of asked) questions.push(questionOf(subject, permission, target));
+    }
     return remit.checkMany(questions, { ...options, values: undefined });
   }
 
@@ -284,6 +290,7 @@ export function byPermission<P extends string>(
   allowed: boolean[],
   first: number,
 ): Record<P, boolean> {
-  const entries = all.map((permission, i) => [permission, allowed[first + i] === true]);
-  return Object.fromEntries(entries);
+  const decisions: Record<string, boolean> = {};
+  all.forEach((permission, i) => setValue(decisions, permission, allowed[first + i] === true));
+  return decisions;
 }

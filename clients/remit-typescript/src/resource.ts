@@ -27,7 +27,13 @@ export function segment(name: unknown): string {
 }
 
 export function escape(name: string): string {
+  if (!/[%/*]/.test(name)) return name;
   return name.replaceAll('%', '%25').replaceAll('/', '%2F').replaceAll('*', '%2A');
+}
+
+/** Whether a text is one valid segment of a resource. */
+export function isSegment(text: string): boolean {
+  return text !== '' && text !== '.' && text !== '..' && !/[/*\p{Cc}]/u.test(text) && byteLength(text) < maxBytes;
 }
 
 /** Splits a canonical resource or pattern. The root has no segments. */
@@ -81,11 +87,6 @@ export function closedAbove(uri: string, closed: ReadonlySet<string>): string[] 
     if (closed.has(above)) found.push(above);
   }
   return found;
-}
-
-/** Whether a grant on a pattern counts on a resource. In a closed one, only patterns that begin with it do. */
-export function counts(pattern: string, uri: string, closed: ReadonlySet<string>): boolean {
-  return covers(pattern, uri) && covers(closedAbove(uri, closed)[0] ?? '/', pattern);
 }
 
 /** Returns the canonical form, or throws what is wrong. */

@@ -1,7 +1,7 @@
 // Fills in the templates of a resource type from a row, exactly as a list filter reads them.
 import { isObject } from './answer.js';
 import { invalid, type RemitError } from './errors.js';
-import { escape, problemOf, segments } from './resource.js';
+import { escape, isSegment, segments } from './resource.js';
 import { decimal, mayBeRounded, quote } from './text.js';
 
 /** An `int` column. Drivers return a 64-bit integer as a string or a bigint. */
@@ -17,8 +17,10 @@ export type Kind = keyof typeof kinds;
 /** A path segment or a value in a template. */
 export interface Part {
   readonly prefix: string;
-  readonly column?: { readonly name: string; readonly kind: Kind };
+  readonly column: { readonly name: string; readonly kind: Kind } | undefined;
   readonly suffix: string;
+  /** Whether every value forms a valid segment, so that no row needs to be tested. */
+  readonly isAlwaysSegment: boolean;
 }
 
 const maxDecimalLength = 60;
@@ -46,10 +48,18 @@ const kinds = {
   decimal: [`a number of up to ${maxDecimalLength} characters`, decimalText],
 } satisfies Record<string, [string, (value: unknown) => string | undefined]>;
 
+/** For the kinds whose texts have only letters, digits and hyphens. */
+const longestTexts: Partial<Record<Kind, string>> = {
+  int: '-9223372036854775808',
+  uuid: '00000000-0000-0000-0000-000000000000',
+  bool: 'false',
+};
+
 function intText(value: unknown): string | undefined {
-  const isExact = typeof value === 'bigint' || Number.isSafeInteger(value);
-  const text = matching(isExact ? String(value) : asString(value), /^(?:0|-?[1-9]\d{0,18})$/);
-  return text !== undefined && BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? text : undefined;
+  if (Number.isSafeInteger(value)) return String(value);
+  const text = matching(typeof value === 'bigint' ? String(value) : asString(value), /^(?:0|-?[1-9]\d{0,18})$/);
+  if (text === undefined || text.length <= 18) return text; // 18 digits always fit
+  return BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? text : undefined;
 }
 
 export function decimalText(value: unknown): string | undefined {
@@ -79,7 +89,9 @@ export function parsePart(text: string): Part {
     const message = `invalid template ${quote(text)}: upgrade @remit-io/client, and run remit generate again`;
     throw invalid('INVALID_TEMPLATE', message);
   }
-  return { prefix: literal(prefix), ...(name && { column: { name, kind } }), suffix: literal(suffix) };
+  const part = { prefix: literal(prefix), column: name ? { name, kind } : undefined, suffix: literal(suffix) };
+  const longest = name ? longestTexts[kind] : '';
+  return { ...part, isAlwaysSegment: longest !== undefined && isSegment(part.prefix + longest + part.suffix) };
 }
 
 export function parsePath(template: string): Part[] {
@@ -110,34 +122,43 @@ export class RowReader {
   }
 
   /** Returns null if the column is NULL. */
-  value(part: Part, encode = (text: string) => text): string | null {
+  value(part: Part, encode?: (text: string) => string): string | null {
     if (!part.column) return part.prefix;
     const { name, kind } = part.column;
     const value = this.#id?.[0] === name ? this.#id[1] : this.#row[name];
     if (value === null) return null;
     if (value === undefined) throw this.#wrong(name, 'is missing: select it, and pass null for NULL');
-    return part.prefix + encode(textOf(kind, value, (problem) => this.#wrong(name, problem))) + part.suffix;
+    const text = textOf(kind, value, (problem) => this.#wrong(name, problem));
+    return part.prefix + (encode ? encode(text) : text) + part.suffix;
   }
 
-  /** Returns null if a column is NULL, or does not form a valid segment. */
+  /** Returns null if a column is NULL, or does not form a valid segment. It still validates the other columns. */
   parent(parts: readonly Part[]): string | null {
-    const all = parts.map((part) => this.#segment(part));
-    return all.includes(null) ? null : `/${all.join('/')}`;
+    let uri: string | null = '';
+    for (const part of parts) {
+      const segment = this.#segment(part);
+      uri = uri === null || segment === null ? null : `${uri}/${segment}`;
+    }
+    return uri === '' ? '/' : uri;
   }
 
   /** Like `parent`, but throws instead. */
   path(parts: readonly Part[]): string {
-    const all = parts.map((part) => {
-      const [segment, name = ''] = [this.#segment(part), part.column?.name];
-      if (segment !== null) return segment;
-      throw this.#wrong(name, `is ${quote(this.#row[name])}: it is in the path, so it must form a valid segment`);
-    });
-    return `/${all.join('/')}`;
+    let uri = '';
+    for (const part of parts) {
+      const segment = this.#segment(part);
+      if (segment === null) {
+        const name = part.column?.name ?? '';
+        throw this.#wrong(name, `is ${quote(this.#row[name])}: it is in the path, so it must form a valid segment`);
+      }
+      uri += `/${segment}`;
+    }
+    return uri || '/';
   }
 
   #segment(part: Part): string | null {
     const text = this.value(part, part.column?.kind === 'escaped' ? escape : undefined);
-    return !text || text.includes('/') || problemOf(`/${text}`, 'resource') ? null : text;
+    return text !== null && (part.isAlwaysSegment || isSegment(text)) ? text : null;
   }
 
   #wrong(column: string, problem: string): RemitError {

@@ -10,7 +10,7 @@ const pauseMs = 5000;
 /** Reads a decision as an `if` would, so an explicit undefined denies. Rejects what is only true by accident. */
 export function decisionOf(options: { expected?: unknown }): boolean | undefined {
   const { expected } = options;
-  if (typeof expected === 'function' || 'then' in Object(expected)) {
+  if (typeof expected === 'function' || (typeof expected === 'object' && expected !== null && 'then' in expected)) {
     throw invalid('INVALID_SETTING', 'invalid expected: pass the result of that function or promise');
   }
   return 'expected' in options ? Boolean(expected) : undefined;

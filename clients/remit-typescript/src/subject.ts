@@ -56,8 +56,18 @@ export function name(value: unknown, field: string): string {
 }
 
 function valueTexts(values: Values): Record<string, string> {
-  const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== null);
-  return Object.fromEntries(given.map(([key, value]) => [key, valueText(key, value)]));
+  const texts: Record<string, string> = {};
+  for (const key of Object.keys(values)) {
+    const value = values[key];
+    if (value !== undefined && value !== null) setValue(texts, key, valueText(key, value));
+  }
+  return texts;
+}
+
+/** An assignment would ignore the name `__proto__`. */
+export function setValue<T>(values: Record<string, T>, key: string, value: T): void {
+  if (key === '__proto__') Object.defineProperty(values, key, { value, enumerable: true, configurable: true });
+  else values[key] = value;
 }
 
 export function valueText(key: string, value: unknown): string {

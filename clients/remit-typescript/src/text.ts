@@ -2,7 +2,7 @@ const encoder = new TextEncoder();
 
 /** The length in UTF-8, which is what the limits of remit count. */
 export function byteLength(text: string): number {
-  return encoder.encode(text).length;
+  return /\P{ASCII}/u.test(text) ? encoder.encode(text).length : text.length;
 }
 
 /** Words a value for a message. Objects are not shown: they may be large, or have secrets. */
@@ -20,6 +20,7 @@ export function mayBeRounded(value: unknown): boolean {
 /** Writes a finite number without an exponent: for remit, 1e21 is no number. */
 export function decimal(number: number | bigint): string {
   const text = String(number);
+  if (!text.includes('e')) return text;
   const [, sign, first, fraction = '', exponent] = /^(-?)(\d)(?:\.(\d+))?e([+-]\d+)$/.exec(text) ?? [];
   if (exponent === undefined) return text;
   const shift = Number(exponent);

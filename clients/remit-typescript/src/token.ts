@@ -16,6 +16,7 @@ const sumAt = 41;
 let latest: Token | undefined;
 
 export function parseToken(text: string): Token | undefined {
+  if (text === '') return undefined; // which must not displace the latest token
   if (latest?.text !== text) latest = decode(text);
   return latest;
 }
