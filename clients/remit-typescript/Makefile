@@ -9,7 +9,7 @@ bin := node_modules/.bin
 # Fakes and fixtures run the binary that `make build` creates at the root.
 export REMIT_BINARY := $(abspath ../../bin/remit)
 
-.PHONY: install lint format test test-node test-databases slow-package next-scenarios test-slow test-runtimes test-oldest package
+.PHONY: install lint format test test-node test-databases slow-package next-scenarios test-slow test-runtimes test-oldest benchmark package
 
 install: build/test/puppet.js
 
@@ -62,7 +62,7 @@ slow-package: install slow/node_modules/.package-lock.json
 # Builds the Next.js application for `make test-frameworks` at the root.
 next-scenarios: slow-package
 	mkdir -p slow/scenarios/generated
-	cp test/frameworks/pages.ts slow/scenarios/generated
+	for name in pages raw compared; do sed "s/\.js';$$/';/" test/frameworks/$$name.ts > slow/scenarios/generated/$$name.ts; done
 	REMIT_KEY=unused slow/$(bin)/next build slow/scenarios
 
 test-slow: slow-package slow/jest/node_modules/.package-lock.json
@@ -98,6 +98,10 @@ test-oldest: install
 	cp build/test/*.test.js build/oldest/build
 	ln -s ../../test/support build/oldest/build/support
 	node --test --test-reporter=spec $(patsubst %,build/oldest/build/%.test.js,middleware authorization list-filter sql)
+
+# BENCHMARKS=rows runs one. The routes need PostgreSQL, and FRAMEWORKS=next needs `make next-scenarios` first.
+benchmark: install
+	for name in $(or $(BENCHMARKS),rows routes growth); do node build/test/benchmarks/$$name.js $(FRAMEWORKS) || exit; done
 
 package: dist/index.js
 	mkdir -p "$(DIST)"

@@ -1,4 +1,4 @@
-// The Next.js application for scripts/tests/frameworks. The Makefile copies pages.ts from test/frameworks.
+// The Next.js application for scripts/tests/frameworks. The Makefile copies its queries from test/frameworks.
 import { Remit } from '@remit-io/client';
 import { Authorization } from '@remit-io/client/next';
 import { headers } from 'next/headers';

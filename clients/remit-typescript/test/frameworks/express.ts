@@ -5,6 +5,7 @@ import { Remit, resource } from '@remit-io/client';
 import { Authorization } from '@remit-io/client/express';
 import type { default as createApp, RequestHandler } from 'express';
 
+import { listPagesByHand, readPage, readPageByHand } from './compared.js';
 import { database, listPages, loadPage, pagePath, pageType, pool, readInTransaction, subjectOf } from './pages.js';
 
 const express: typeof createApp = createRequire(import.meta.url)(process.argv[2] ?? 'express');
@@ -15,6 +16,13 @@ const authorization = new Authorization(new Remit(), database, {
 const ok: RequestHandler = (_, response) => void response.send('ok');
 const app = express();
 
+// The baselines of test/benchmarks/routes.ts come first, because Express tries its routes in order.
+app.get('/ws/:ws/by-hand/:id', (request, response, next) => {
+  readPageByHand(request.get('x-user'), request.params.id).then((page) => response.json(page), next);
+});
+app.get('/ws/:ws/by-hand', (request, response, next) => {
+  listPagesByHand(request.get('x-user'), request.params.ws).then((ids) => response.json(ids), next);
+});
 app.get(
   '/ws/:ws/guarded/:id',
   authorization.guard('page.read', pagePath),
@@ -42,6 +50,13 @@ app.get('/jobs/:user/:ws/:id', ({ params }, response, next) => {
     .then((page) => authorizer.check(pageType, 'page.read', page))
     .then((isAllowed) => response.json(isAllowed), next);
 });
+app.get(
+  '/ws/:ws/checked/:id',
+  authorization.handler(async ({ params }, response, authorizer) =>
+    response.json(await readPage(authorizer, params.id)),
+  ),
+);
+app.get('/cpu', (_, response) => void response.json(process.cpuUsage()));
 app.get('/health', (_, response, next) => {
   pool.query('SELECT 1').then(() => response.send('ok'), next);
 });

@@ -4,6 +4,7 @@ import { Remit, resource } from '@remit-io/client';
 import { Authorization } from '@remit-io/client/fastify';
 import fastify from 'fastify';
 
+import { listPagesByHand, readPage, readPageByHand } from './compared.js';
 import { database, listPages, loadPage, pagePath, pageType, pool, readInTransaction, subjectOf } from './pages.js';
 
 interface Route {
@@ -37,5 +38,13 @@ app.get<Route>('/jobs/:user/:ws/:id', async ({ params }) => {
   const authorizer = authorization.job(`user:${params.user}`, { tenant: resource('ws', params.ws) });
   return authorizer.check(pageType, 'page.read', await loadPage(params.id));
 });
+// For test/benchmarks/routes.ts.
+app.get<Route>(
+  '/ws/:ws/checked/:id',
+  authorization.handler<Route>(({ params }, _, authorizer) => readPage(authorizer, params.id)),
+);
+app.get<Route>('/ws/:ws/by-hand/:id', ({ headers, params }) => readPageByHand(headers['x-user'], params.id));
+app.get<Route>('/ws/:ws/by-hand', ({ headers, params }) => listPagesByHand(headers['x-user'], params.ws));
+app.get('/cpu', () => process.cpuUsage());
 app.get('/health', async () => (await pool.query('SELECT 1')).rows);
 await app.listen({ port: Number(process.env.PORT), host: '127.0.0.1' });
