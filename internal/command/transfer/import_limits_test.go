@@ -66,6 +66,10 @@ func TestLimitsAreNeverDropped(t *testing.T) {
 		"resource,limited_parent,up_to,holder\n/a,/b,viewer,pass\n":              "the unknown column holder",
 		`{"resource":"/a","limited_parent":"/b","up_to":["viewer","editor"]}`:    "contains a list",
 		`{"resource":"/a","limited_parent":"/b","holders_of":"pass","up_to":""}`: `no value for the key "up_to"`,
+		`{"resource":"/a","limited_parent":"/b","up_to":"viewer","until":""}`:    `no value for the key "until"`,
+		`{"resource":"/a","limited_parent":"/b","up_to":"viewer","until":null}`:  `no value for the key "until"`,
+		`{"resource":"/a","limited_parent":"/b","up_to":"viewer","until":[]}`:    `no value for the key "until"`,
+		`{"resource":"/a","limited_parent":"/b","up_to":"viewer","until":[" "]}`: `no value for the key "until"`,
 		`{"resource":"/a","parent":"/b","holders_of":null}`:                      `no value for the key "holders_of"`,
 	} {
 		clitest.Says(t, cli.ExitError, importing(t, text, "--links"), want)

@@ -15,9 +15,9 @@ import (
 // A link that has limits or expires has its parent in a column of its own. A reader that does not know limits then finds no parent in the
 // row, instead of a link that passes on everything.
 
-// isLimitKey reports whether a key of a JSON object is that of a limit. Unlike an empty cell, one without a value is a mistake.
+// isLimitKey reports whether a key of a JSON object is that of a limit or expiry. Unlike an empty cell, one without a value is a mistake.
 func (c *columns) isLimitKey(key string) bool {
-	return c.ofLinks && slices.ContainsFunc([]field{holdersOf, upTo}, func(f field) bool {
+	return c.ofLinks && slices.ContainsFunc([]field{holdersOf, upTo, until}, func(f field) bool {
 		return slices.Contains(usual[f], plain(key)) || c.named[f] != "" && strings.EqualFold(c.named[f], key)
 	})
 }

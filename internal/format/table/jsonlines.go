@@ -159,8 +159,16 @@ func (r *jsonReader) readObject(line string, row *Row) error {
 	return nil
 }
 
-// isBlank reports whether a JSON value is null, or a string of nothing but spaces.
+// isBlank reports whether a JSON value is null, a string of nothing but spaces, or a list of nothing else.
 func isBlank(value string) bool {
+	if value[0] == '[' {
+		for item := range items(value) {
+			if item[0] == '[' || !isBlank(item) {
+				return false
+			}
+		}
+		return true
+	}
 	return value == "null" || value[0] == '"' && trim(scalar(value)) == ""
 }
 
