@@ -1,7 +1,10 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -14,8 +17,13 @@ import (
 	"github.com/remit-io/remit/internal/planner"
 )
 
-// This file finds the links with holders_of that restrict nothing, because checks reach the same ancestors on another route. The parents
+// This file finds the limited links that restrict nothing, because checks reach the same ancestors on another route. The parents
 // of a request have no limits, and one working route suffices.
+
+// A Bypass is a route around the limits of a link. Its message continues a sentence about that link.
+type Bypass struct{ Problem, Remedy string }
+
+func (b *Bypass) Error() string { return b.Problem + ": " + b.Remedy }
 
 // A Hierarchy says which kinds of resources can inherit from which through stored links and by path. A kind is the shape of a type's path,
 // or of a path above one: its template with a * for each column, such as /ws/*/page/*.
@@ -29,14 +37,14 @@ type Hierarchy struct {
 
 	// A file can have thousands of links with the same shapes.
 	shapes   map[string][]string
-	bypasses map[[2]string]error
+	bypasses map[[2]string]*Bypass
 }
 
 // NewHierarchy takes the types, which may be nil, and the links that are stored. A * in their resources stands for a column.
 func NewHierarchy(types *fsm.Schema, links []planner.Record) *Hierarchy {
 	h := &Hierarchy{
 		types: types, byDepth: map[int][]string{}, hasSubpaths: map[string]bool{}, linked: map[string]planner.Set{},
-		shapes: map[string][]string{}, bypasses: map[[2]string]error{},
+		shapes: map[string][]string{}, bypasses: map[[2]string]*Bypass{},
 	}
 	for _, t := range types.Types() {
 		for depth := 1; depth <= len(t.Resource); depth++ {
@@ -145,14 +153,21 @@ func (h *Hierarchy) sentBy(t *fsm.ResourceType) map[string][]string {
 
 // CheckRestriction fails if the parents of a type bypass a link with holders_of. The error continues a sentence about that link.
 func (h *Hierarchy) CheckRestriction(child, parent string) error {
+	if bypass := h.bypassOf(child, parent); bypass != nil {
+		return bypass
+	}
+	return nil
+}
+
+func (h *Hierarchy) bypassOf(child, parent string) *Bypass {
 	for _, from := range h.shapesOf(child) {
 		for _, to := range h.shapesOf(parent) {
 			key := [2]string{from, to}
 			if _, isKnown := h.bypasses[key]; !isKnown {
 				h.bypasses[key] = h.findBypass(from, to)
 			}
-			if err := h.bypasses[key]; err != nil {
-				return err
+			if bypass := h.bypasses[key]; bypass != nil {
+				return bypass
 			}
 		}
 	}
@@ -187,7 +202,7 @@ func (h *Hierarchy) CheckRestrictionsAmong(child, parent string) error {
 	return nil
 }
 
-func (h *Hierarchy) findBypass(child, parent string) error {
+func (h *Hierarchy) findBypass(child, parent string) *Bypass {
 	for _, t := range h.types.Types() {
 		if len(t.Edges) == 0 {
 			continue
@@ -200,8 +215,11 @@ func (h *Hierarchy) findBypass(child, parent string) error {
 		byPath := h.above([]string{path.Dir(shapeOf(t.Resource))}, nil, child)
 		isAncestor := guarded.Has(shapeOf(t.Resource)) // whose own path is no way around the link
 		if !isAncestor && slices.ContainsFunc(byPath, func(shape string) bool { return shape != child && guarded.Has(shape) }) {
-			return fmt.Errorf("is bypassed, because the type %s inherits from the restricted resource, but its own path reaches the same "+
-				"ancestors without the pass: give it a path outside of those, or below the restricted resource", t.Name)
+			return &Bypass{
+				Problem: fmt.Sprintf("is bypassed, because the type %s inherits from the restricted resource, but its own path reaches the same "+
+					"ancestors without the pass", t.Name),
+				Remedy: "give it a path outside of those, or below the restricted resource",
+			}
 		}
 		for i, e := range t.Edges {
 			barrier := child // what the type reaches through such a resource is subject to that resource's links
@@ -210,7 +228,7 @@ func (h *Hierarchy) findBypass(child, parent string) error {
 			}
 			reached := h.above(h.shapesOf(shapeOf(e.Parent)), sent, barrier)
 			if slices.ContainsFunc(reached, func(shape string) bool { return shape != barrier && guarded.Has(shape) }) {
-				return errBypass(t, t.Parents[i].Parent, shapeOf(t.Resource) == child)
+				return bypassBySent(t, t.Parents[i].Parent, shapeOf(t.Resource) == child)
 			}
 		}
 	}
@@ -240,13 +258,14 @@ func leaves(e fsm.TypeEdge, shape string) bool {
 	return len(e.Parent) < depth || !slices.Equal(e.Child[:depth], e.Parent[:depth])
 }
 
-func errBypass(t *fsm.ResourceType, sent string, isChild bool) error {
+func bypassBySent(t *fsm.ResourceType, sent string, isChild bool) *Bypass {
 	remedy := "remove that parent from the type, which inherits from it through the restricted resource"
 	if isChild {
 		remedy = "remove that parent from the type, list its type under links, and store the link for unrestricted resources too"
 	}
-	return fmt.Errorf("is bypassed, because the type %s sends the parent %s, "+
-		"through which its checks reach the same ancestors without the pass: %s", t.Name, cli.Name(sent), remedy)
+	problem := fmt.Sprintf("is bypassed, because the type %s sends the parent %s, "+
+		"through which its checks reach the same ancestors without the pass", t.Name, cli.Name(sent))
+	return &Bypass{problem, remedy}
 }
 
 // CheckLimitByPath fails if a link with a limit leads to a resource that its child inherits from anyway. It takes resources or templates.
@@ -259,33 +278,57 @@ func CheckLimitByPath(child, parent string) error {
 		"give it a path outside of that parent", cli.Name(child), cli.Name(parent))
 }
 
-// bypassedLinks finds the file's links with holders_of that the types bypass, given all links that are stored with them.
+// IneffectiveLinks yields, in order, those of a project's links whose limits another route bypasses.
+func IneffectiveLinks(types *fsm.Schema, links map[planner.Record]planner.Expiry) iter.Seq2[planner.Record, *Bypass] {
+	return func(yield func(planner.Record, *Bypass) bool) {
+		var limited []planner.Record
+		for r := range links {
+			if r.HasLimits() {
+				limited = append(limited, r)
+			}
+		}
+		if len(limited) == 0 {
+			return
+		}
+		slices.SortFunc(limited, planner.Record.Compare)
+		h := NewHierarchy(types, slices.Collect(maps.Keys(links)))
+		for _, r := range limited {
+			var bypass *Bypass
+			if until, hasPlain := links[link(r.Resource, r.Name)]; hasPlain && until >= links[r] {
+				bypass = &Bypass{"limits nothing, because the resource also has that link without limits", "remove one of the two"}
+			} else if r.HoldersOf != "" {
+				bypass = h.bypassOf(r.Resource, r.Name)
+			}
+			if bypass != nil && !yield(r, bypass) {
+				return
+			}
+		}
+	}
+}
+
+// bypassedLinks finds the file's links whose limits have no effect, given the types and all links that are stored with them.
 func (f *file) bypassedLinks(types *fsm.Schema, stored []linked) (wrong mistakes) {
-	var h *Hierarchy
+	if passes, roles := limitsOf(f.links); len(passes)+len(roles) == 0 {
+		return nil
+	}
+	expiries := map[planner.Record]planner.Expiry{}
+	for _, l := range stored {
+		for _, p := range l.parents {
+			expiries[l.record(p)] = max(expiries[l.record(p)], planner.ExpiryAt(p.until))
+		}
+	}
+	bypasses := maps.Collect(IneffectiveLinks(types, expiries))
 	for _, l := range f.links {
 		for _, p := range l.parents {
-			if p.holdersOf.text == "" || wrong.isFull() {
-				continue
-			}
-			if h == nil {
-				h = NewHierarchy(types, linkRecords(stored))
-			}
-			if err := h.CheckRestriction(l.text, p.text); err != nil {
-				wrong.add(p.holdersOf.at, "the %s %v", subject(l.record(p)), err)
+			if bypass := bypasses[l.record(p)]; bypass != nil && !wrong.isFull() {
+				wrong.add(cmp.Or(p.holdersOf, p.upTo).at, "the %s %v", subject(l.record(p)), bypass)
 			}
 		}
 	}
 	return wrong
 }
 
-func linkRecords(links []linked) (all []planner.Record) {
-	for _, l := range links {
-		all = append(all, mapped(l.parents, l.record)...)
-	}
-	return all
-}
-
-// requireNoBypass prints the links of the files that their types bypass.
+// requireNoBypass prints the links of the files that their types or other links bypass.
 func (s *fileSet) requireNoBypass(cmd *cobra.Command) error {
 	all := s.combined(s.files[0])
 	for _, f := range s.files {

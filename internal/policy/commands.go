@@ -164,7 +164,7 @@ func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterfa
 	if err != nil {
 		return nil, err
 	}
-	p.rejection = p.requireUndeclared(deployed)
+	p.rejection = cmp.Or(p.requireUndeclared(deployed), requireEffectiveLimits(c, p.comparison))
 	if p.rejection != nil && !o.acceptsRepeats {
 		return nil, p.rejection
 	}

@@ -88,9 +88,6 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := d.requireEffectiveLimits(stored, desired, isRemoved); err != nil {
-		return nil, err
-	}
 	types, err := d.planTypes()
 	if err != nil {
 		return nil, err
@@ -103,6 +100,9 @@ func (p *Policy) PlanDeployment(t Target) (*Deployment, error) {
 	comparison := planner.Comparison{Stored: stored, Desired: desired, Boundary: func(r planner.Record) bool {
 		return isRemoved[r] || declares(desired, r)
 	}}
+	if err := requireEffectiveLimits(t.Connection, comparison); err != nil {
+		return nil, err
+	}
 	omitInherited(&comparison, textsOf(f.roles))
 	d.plan = d.newPlan(comparison, types, lists)
 	if err := d.requireSameAsPeers(); err != nil {

@@ -122,6 +122,11 @@ func (e *Export) Write(to io.Writer) (notes []string, err error) {
 		e.keepWhatIsUsed()
 	}
 	notes = append(e.leaveOutInherited(), e.typeNotes()...)
+	for r, bypass := range IneffectiveLinks(e.types.schema, e.storedLinks) {
+		notes = append(notes, fmt.Sprintf("remit apply rejects the file until you correct what remit lint lists: the %s %s",
+			subject(r), bypass.Problem))
+		break
+	}
 	if keys := len(slices.DeleteFunc(e.Principals(), func(name string) bool { return !fsm.IsKeyPrincipal(name) })); keys > 0 {
 		notes = append(notes, "the file refers to "+cli.Count(keys, "API key")+", which other organisations do not have")
 	}

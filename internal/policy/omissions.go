@@ -219,7 +219,7 @@ func (f *file) undeletedPermissions(now *project) (all []omission) {
 		if on, isStopped := now.stopped[permission]; isStopped {
 			why = "a stop on " + cli.Name(on) + " names it: lift that with remit start"
 		} else if link, isPass := now.passes[permission]; isPass {
-			why = "the " + subject(link) + " needs it: remove that with remit unlink"
+			why = "the " + subject(link) + " needs it: remove that with remit resource unlink"
 		} else if now.permissions[permission].GetReserved() {
 			why = "it is reserved: delete it and its grants with remit permission delete"
 		}

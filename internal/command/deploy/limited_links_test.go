@@ -57,6 +57,22 @@ func TestHandMadePlainLinkVoidsALimit(t *testing.T) {
 	says(t, "export --links", cli.ExitOK, "/a,pass")
 }
 
+func TestPlainLinkLiftsNoLimitOfOthers(t *testing.T) {
+	start(t)
+	plain := replaced(limited, "{parent: /a, holders_of: pass}", "/a")
+	deploys(t, plain, "", cli.ExitOK)
+	restricted := clitest.Saved(t, "restricted.yaml", "{owns: /b, links: {/b: {parent: /a, holders_of: pass}}}")
+	says(t, "apply -f "+restricted, cli.ExitError, "would limit nothing")
+
+	clitest.Stage(t, "resource link /b --to /a --from /a --holders-of pass --yes")
+	deploys(t, plain, "--yes", cli.ExitError, "link /b to /a for holders of pass, whose limits the file's link without limits would lift")
+	says(t, "check anna read --on /b", cli.ExitDenied)
+
+	deploys(t, limited, "--yes", cli.ExitOK)
+	says(t, "apply -f "+clitest.Saved(t, "plain.yaml", "{owns: /b, links: {/b: /a}}"), cli.ExitError, "would lift")
+	says(t, "check anna read --on /b", cli.ExitDenied)
+}
+
 func TestDroppedLinkGoesAfterARename(t *testing.T) {
 	start(t)
 	deploys(t, limited, "", cli.ExitOK)

@@ -20,4 +20,5 @@ var checks = []check{
 	{"tenant-keys", "tenants' keys of an earlier release, which are not confined", findUnconfinedKeys},
 	{"providers", "identity providers that admit every account of a public issuer, such as Google", findProviders},
 	{"types", "resource types that are not enforced", findUnenforcedTypes},
+	{"links", "links whose limits a plain link or a resource type bypasses", findBypassedLinks},
 }
