@@ -264,8 +264,9 @@ func (cl *closing) keepOne(name string) (found bool, err error) {
 func (cl *closing) keepSources(name string, h *accessv1.Holder) (found bool, err error) {
 	if found = sources.IsRedacted(h); found && h.GetResourceUri() == cl.uri {
 		return false, &cli.Failure{
-			Message: fmt.Sprintf("%s has %s, which cannot be kept, so nothing changed", cli.Name(name), sources.Redacted(h)),
-			Hint:    grantInstead,
+			Message: fmt.Sprintf("%s has %s, or through a limited link that is too far up its chain to list. "+
+				"That cannot be kept, so nothing changed", cli.Name(name), sources.Redacted(h)),
+			Hint: grantInstead,
 		}
 	}
 	for _, s := range h.GetSources() {

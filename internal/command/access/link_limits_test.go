@@ -1,6 +1,7 @@
 package access_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -150,4 +151,28 @@ func TestQueriesShowLimits(t *testing.T) {
 	says(t, 0, "unmanaged", "link from /sub to /page up to role viewer until "+linkEnd)
 	says(t, 0, "grant cleo --role writer --on /space --dry-run", "inherit from /space through links")
 	says(t, cli.ExitError, "resource close /sub --keep anna --yes", "would bypass the limit of that link")
+}
+
+func TestKeepCopiesNothingPastAnUnseenLimit(t *testing.T) {
+	t.Parallel()
+	startWiki(t)
+	const shown = 100 // links of a chain
+	deep := "resource,parent\n/deep/0,/page\n"
+	for i := range shown {
+		deep += fmt.Sprintf("/deep/%d,/deep/%d\n", i+1, i)
+	}
+	clitest.Stage(t, "resource link /page --to /space --holders-of pass", "import --links "+clitest.Saved(t, "deep.csv", deep))
+	says(t, cli.ExitError, "resource close /deep/100 --keep anna --yes", "cannot be kept")
+
+	// This key can read the grant on /space, but neither end of the limited link.
+	const resources = " /project/production/resource"
+	clitest.Stage(t, "resource link /near --to /x", "resource link /x --to /y --holders-of pass", "resource link /y --to /space",
+		"grant anna --permission pass --on /x")
+	key := clitest.NarrowKey(t, "principal.assignment.list /principal/anna", "role.get /", "principal.assignment.get"+resources+"/space",
+		"principal.assignment.get"+resources+"/near", "principal.assignment.create"+resources+"/near",
+		"principal.assignment.delete"+resources+"/near")
+	says(t, cli.ExitError, "resource close /near --keep anna --yes "+key, "That cannot be kept")
+
+	clitest.Stage(t, "resource link /page --to /space --from /space --remove-limit holders-of --yes")
+	says(t, cli.ExitOK, "resource close /deep/100 --keep anna --yes", "anna keeps role writer")
 }

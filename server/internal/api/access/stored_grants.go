@@ -3,7 +3,6 @@ package access
 import (
 	"context"
 	"iter"
-	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -36,10 +35,11 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 					return false
 				}
 				r.message = &accessv1.Holder{ResourceUri: uri}
-				isLimited := func(link fsm.Link) bool { return !link.Limits.IsZero() || v.Project.LinkEnd(link) != 0 }
-				isUnderstood := req.GetAcceptLimitedLinks() || !slices.ContainsFunc(r.stored.Links, isLimited)
-				if !redaction.Hides(*r.stored) && isUnderstood {
-					r.message.Sources = []*accessv1.Source{v.SourceMessage(principal, *r.stored, nil)}
+				if !redaction.Hides(*r.stored) {
+					source := v.SourceMessage(principal, *r.stored, nil)
+					if seesLimits(v.Project, r.stored.Links, source, req) {
+						r.message.Sources = []*accessv1.Source{source}
+					}
 				}
 				r.message.Stopped = v.Project.IsStopped(principal)
 				r.message.PrincipalId, r.message.Everyone = convert.Named(principal)
@@ -64,6 +64,21 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 	}
 	resp.ClosedResources = convert.SortedOnce(resp.ClosedResources)
 	return resp, nil
+}
+
+// seesLimits reports whether a client learns of every limit in the chain of a source. Otherwise it could copy the grant without them.
+func seesLimits(p *fsm.Project, chain []fsm.Link, source *accessv1.Source, req *accessv1.ListResourcesRequest) bool {
+	for i, link := range chain {
+		hasLimits := !link.Limits.IsZero()
+		if !req.GetAcceptLimitedLinks() && (hasLimits || p.LinkEnd(link) != 0) {
+			return false
+		}
+		isShown := i < len(source.Links) && source.Links[i].ParentUri != "" // a chain can be truncated, and a link redacted
+		if hasLimits && !isShown {
+			return false
+		}
+	}
+	return true
 }
 
 func storedRows(p *fsm.Project, principal, below string, after fsm.Grantee) iter.Seq[*row] {
