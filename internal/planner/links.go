@@ -48,7 +48,7 @@ func (d *Difference) linkChange() *changesv1.Change {
 		}}
 	case isPlain:
 		c.Change = &changesv1.Change_LinkResource{LinkResource: &changesv1.LinkResourceRequest{
-			ResourceUri: d.Resource, ParentUri: d.Name, OverrideLimits: new(true), // a plan knows the other links
+			ResourceUri: d.Resource, ParentUri: d.Name, OverrideLimits: new(!d.KeepsLimits),
 		}}
 	case d.Restricts():
 		c.Change = &changesv1.Change_DeleteLink{DeleteLink: &changesv1.DeleteLinkRequest{

@@ -71,6 +71,8 @@ type Difference struct {
 	DisplayName      string // the desired one
 	// Joined means that access is interrupted unless it is in the same transaction as the previous difference of its order.
 	Joined bool
+	// KeepsLimits makes a node reject a new plain link beside a limited one. It is for a plan that may not have seen all links.
+	KeepsLimits bool
 
 	isImplied bool // deleting its role or permission has removed it
 }

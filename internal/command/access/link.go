@@ -76,7 +76,10 @@ func (l *linking) run(cmd *cobra.Command, client changesv1.ChangesServiceClient,
 	if err := l.prepare(cmd); err != nil {
 		return err
 	}
-	changes := l.changes(l.c.Project, l.steps, l.keepOther || len(linksTo(l.stored, string(l.to))) > 0)
+	seesLimits := slices.ContainsFunc(linksTo(l.stored, string(l.to)), func(link *permissionsv1.Link) bool {
+		return api.HasLimits(link) || link.GetUntil() != nil
+	})
+	changes := l.changes(l.c.Project, l.steps, l.keepOther || seesLimits)
 	namecheck.WarnOfMisfits(l.c, cmd, changes[0])
 	if done, err := l.flags.review(l.c, cmd, changes, l.from != ""); done || err != nil {
 		if err == nil && peekAt(l.c, cmd, l.child).GetClosed() { // the response to a dry run does not say

@@ -42,6 +42,7 @@ func changesFor(entries []entry) (changes []*changesv1.Change) {
 			planner.AddTo(open[key], d.Record)
 			continue
 		}
+		d.KeepsLimits = e.keepsLimits
 		switch {
 		case e.isStop && e.revoked:
 			d.Action = planner.Start

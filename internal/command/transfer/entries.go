@@ -23,6 +23,7 @@ type entry struct {
 	revoked                                      bool      // whether it is to end: at once, or at the time until
 	joined                                       bool      // whether it belongs in the same call as the previous entry
 	isStop                                       bool      // whether it is instead a stop on the resource: of the permission, or of all
+	keepsLimits                                  bool      // whether a link must not lift the limits of another
 	until                                        time.Time // zero if it does not end
 	stored                                       time.Time // the expiry that the grant has now, as far as that is known
 	// With one of these, it is instead a link or the display name of the resource or principal.

@@ -78,6 +78,15 @@ func TestLimitsAreNeverDropped(t *testing.T) {
 	wantExportedLinks(t, "")
 }
 
+func TestImportLiftsNoLimitThatItCannotRead(t *testing.T) {
+	t.Parallel()
+	startWithPass(t)
+	clitest.Stage(t, "resource link /a --to /p --holders-of pass")
+	key := clitest.NarrowKey(t, "principal.assignment.create /", "permission.get /", "role.get /")
+	clitest.Says(t, cli.ExitError, importing(t, "resource,parent\n/a,/p\n", key), "a plain link would lift that")
+	wantLimitedLinks(t, "/a,,,/p,pass,,\n")
+}
+
 func TestImportChangesLimits(t *testing.T) {
 	t.Parallel()
 	startWithPass(t)

@@ -51,6 +51,13 @@ func (s linkSet) until(r planner.Record) planner.Expiry {
 	return 0
 }
 
+// hasLimited reports whether any link between the ends of one has limits or expires.
+func (s linkSet) hasLimited(r planner.Record) bool {
+	return slices.ContainsFunc(s[r.Resource], func(l parentLink) bool {
+		return l.parent == r.Name && (l.limits != nil || l.until != planner.Never)
+	})
+}
+
 // add keeps the later expiry of a duplicate, as a node does.
 func (s linkSet) add(r planner.Record, until planner.Expiry, line int) {
 	link := parentLink{parent: r.Name, limits: limitsOf(r), until: until, line: line}

@@ -163,6 +163,8 @@ func (s *source) entryOf(d *planner.Difference) entry {
 	case d.Kind == planner.Link:
 		e.line, e.parent = d.Row, d.Name
 		e.limits = limitsOf(d.Record)
+		// A key may be able to link a resource, but not to read its links.
+		e.keepsLimits = !s.links.listed.hasLimited(d.Record) && !s.links.stored.links.hasLimited(d.Record)
 	case d.Kind == planner.DisplayName:
 		e.line, e.name = d.Row, s.links.nameOf(d)
 	case !e.revoked:
