@@ -74,7 +74,7 @@ func TestNestingCountsPerScope(t *testing.T) {
 func TestLinksBelowManyAncestors(t *testing.T) {
 	m := newFixture(t)
 	var bodies []Body
-	link := func(child, parent string) { bodies = append(bodies, &LinkResource{m.scope, child, parent, nil}) }
+	link := func(child, parent string) { bodies = append(bodies, &LinkResource{m.scope, child, parent, nil, false}) }
 	for i := range 40 {
 		link("/folders/shared", fmt.Sprint("/teams/", i))
 	}

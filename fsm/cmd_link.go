@@ -17,6 +17,8 @@ type LinkResource struct {
 	URI      string  `msgpack:"uri"`
 	Parent   string  `msgpack:"parent"`
 	Previous *string `msgpack:"previous,omitempty"`
+	// KeepsLimits makes it fail if the new link would lift the limits or the expiry of another one to the parent. From level 34 on.
+	KeepsLimits bool `msgpack:"keeps_limits,omitempty"`
 }
 
 // UnlinkResource removes the links from a resource to a parent, whatever their limits are.
@@ -30,6 +32,9 @@ func (c *LinkResource) apply(b *batch) Result {
 	o, p, link, err := b.link(c.Scope, c.URI, c.Parent)
 	if err == nil {
 		err = base.FirstOf(b.mayLink(o, p, link), b.mayEdit(p, linkRecord(p.View, link), writing))
+	}
+	if err == nil && c.KeepsLimits {
+		err = base.FirstOf(b.requireLevel(base.LevelOfLimitedLinks), requireNoLimitsLifted(p, link))
 	}
 	if err != nil {
 		return failed(err)

@@ -128,16 +128,16 @@ func BenchmarkMoveByLink(b *testing.B) {
 	m := linkedTenants(b, 100)
 	const top = 10_000
 	parents := [2]string{benchFolder(0, chainLength-1), benchFolder(0, 2*chainLength-1)}
-	bodies := []Body{&LinkResource{m.scope, benchFolder(0, top), parents[0], nil}}
+	bodies := []Body{&LinkResource{m.scope, benchFolder(0, top), parents[0], nil, false}}
 	for n := range descendants {
 		child := benchFolder(0, top+1+n)
-		bodies = append(bodies, &LinkResource{m.scope, child, benchFolder(0, top+n/10), nil}, &PutGrant{m.scope, benchUUID(9, n), child, nil, []ID{viewerID}})
+		bodies = append(bodies, &LinkResource{m.scope, child, benchFolder(0, top+n/10), nil, false}, &PutGrant{m.scope, benchUUID(9, n), child, nil, []ID{viewerID}})
 	}
 	m.apply(bodies...)
 	folder, users := benchFolder(0, top), 0
 	b.Run("move", func(b *testing.B) {
 		for b.Loop() {
-			m.must(&LinkResource{m.scope, folder, parents[1], &parents[0]})
+			m.must(&LinkResource{m.scope, folder, parents[1], &parents[0], false})
 			parents[0], parents[1] = parents[1], parents[0]
 		}
 	})

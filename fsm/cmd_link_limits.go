@@ -172,6 +172,18 @@ func requirePlainLinks(p *project.Draft, child, parent string) *Error {
 	return nil
 }
 
+// requireNoLimitsLifted fails if a permanent link without limits would join links that all have limits or expire.
+func requireNoLimitsLifted(p *project.Draft, plain Link) *Error {
+	if !p.HasLimitedLinks() && !p.HasEnds() {
+		return nil
+	}
+	isPermanent := p.HasLink(plain) && p.LinkEnd(plain) == 0
+	if !isPermanent && len(p.LinksBetween(plain.Child, plain.Parent)) > 0 {
+		return base.LimitsLifted.With(base.Excerpt(plain.Child), base.Excerpt(plain.Parent))
+	}
+	return nil
+}
+
 // expiryGrowth returns how much memory it adds to give a link an expiry, unless that is 0.
 func expiryGrowth(p *project.Draft, link Link, until int64) int64 {
 	if until == 0 || p.LinkEnd(link) != 0 {

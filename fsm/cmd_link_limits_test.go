@@ -62,8 +62,10 @@ func TestLimitedLinksThatAreRejected(t *testing.T) {
 		{m.limited("/space", "/page", ID{}, viewerID), because(base.LinkCycle)},
 		{m.limited("/space/page", "/space", shareID, ID{}), because(base.LimitBypassed)},
 		{m.limited("/full", "/space", shareID, ID{}), because(base.TooManyLinksBetween)},
-		{&LinkResource{m.scope, "/page", "/other", new("/space")}, because(base.LinkLimited, "/page", "/space")},
-		{&LinkResource{m.scope, "/brief", "/other", new("/space")}, because(base.LinkLimited, "/brief", "/space")},
+		{&LinkResource{m.scope, "/page", "/other", new("/space"), false}, because(base.LinkLimited, "/page", "/space")},
+		{&LinkResource{m.scope, "/brief", "/other", new("/space"), false}, because(base.LinkLimited, "/brief", "/space")},
+		{&LinkResource{Scope: m.scope, URI: "/page", Parent: "/space", KeepsLimits: true}, because(base.LimitsLifted, "/page", "/space")},
+		{&LinkResource{Scope: m.scope, URI: "/brief", Parent: "/space", KeepsLimits: true}, because(base.LimitsLifted, "/brief", "/space")},
 		{&PutLink{Scope: m.scope, URI: "/page", Parent: "/other", Previous: &PreviousLink{Parent: "/space"}}, because(base.NoSuchLink)},
 	} {
 		m.refuses(byCluster(c.body), c.want)
@@ -227,6 +229,27 @@ func TestRestoreNamesTheExpiriesOfLinksThatItLifts(t *testing.T) {
 	before := m.store.State()
 	got := before.AfterRestore(backup, 0).LiftedSince(before).Restrictions
 	if want := []Restriction{{RestrictionExpiry, m.scope.Organisation, "production", "/shortened", "link to /team"}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRestoreNamesTheLimitsOfLinksThatItLifts(t *testing.T) {
+	m := newFixtureWithKeys(t)
+	for _, child := range []string{"/restricted", "/removed", "/both"} {
+		m.must(m.limited(child, "/team", ID{}, ID{}))
+	}
+	m.must(m.limited("/kept", "/team", shareID, ID{}))
+	backup := m.store.State().Backup()
+	m.must(&UnlinkResource{m.scope, "/restricted", "/team"})
+	m.must(&UnlinkResource{m.scope, "/removed", "/team"})
+	for _, child := range []string{"/restricted", "/both", "/new"} {
+		m.must(m.limited(child, "/team", shareID, ID{}))
+		m.must(m.limited(child, "/team", ID{}, viewerID))
+	}
+	before := m.store.State()
+	got := before.AfterRestore(backup, 0).LiftedSince(before).Restrictions
+	want := []Restriction{{RestrictionLinkLimit, m.scope.Organisation, "production", "/restricted", "link to /team"}}
+	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 func (m *machine) link(child, parent string) {
 	m.t.Helper()
-	m.must(&LinkResource{m.scope, child, parent, nil})
+	m.must(&LinkResource{m.scope, child, parent, nil, false})
 }
 
 // stepsOf returns how much of a budget a read takes.
@@ -30,33 +30,33 @@ func TestLinksThatAreRejected(t *testing.T) {
 	m.must(&CloseResource{m.scope, "/b/closed", false})
 	var links []Body
 	for i := range MaxResourceParents {
-		links = append(links, &LinkResource{m.scope, "/full", fmt.Sprint("/p/", i), nil})
+		links = append(links, &LinkResource{m.scope, "/full", fmt.Sprint("/p/", i), nil, false})
 	}
 	m.apply(links...)
 	for _, c := range []struct {
 		body Body
 		want refusal
 	}{
-		{&LinkResource{m.scope, "/a", "/a/", nil}, because(base.LinkCycle, "/a -> /a")},
-		{&LinkResource{m.scope, "/a", "/a/b", nil}, because(base.LinkCycle, "/a -> /a/b -> /a")},
-		{&LinkResource{m.scope, "/a", "/c", nil}, because(base.LinkCycle, "/a -> /c -> /b/closed -> /b -> /a/x -> /a")},
-		{&LinkResource{m.scope, "/b", "/c", new("/a/x")}, because(base.LinkCycle)},
-		{&LinkResource{m.scope, "/b", "/d", new("/a")}, because(base.NotAParent, "/b", "/a")},
-		{&LinkResource{m.scope, "/b", "/d", new("")}, because(base.ParentNotNamed)},
-		{&LinkResource{m.scope, "/full", "/d", nil}, because(base.TooManyParents, MaxResourceParents)},
-		{&LinkResource{m.scope, "/a", "/", nil}, because(base.RootLinked)},
+		{&LinkResource{m.scope, "/a", "/a/", nil, false}, because(base.LinkCycle, "/a -> /a")},
+		{&LinkResource{m.scope, "/a", "/a/b", nil, false}, because(base.LinkCycle, "/a -> /a/b -> /a")},
+		{&LinkResource{m.scope, "/a", "/c", nil, false}, because(base.LinkCycle, "/a -> /c -> /b/closed -> /b -> /a/x -> /a")},
+		{&LinkResource{m.scope, "/b", "/c", new("/a/x"), false}, because(base.LinkCycle)},
+		{&LinkResource{m.scope, "/b", "/d", new("/a"), false}, because(base.NotAParent, "/b", "/a")},
+		{&LinkResource{m.scope, "/b", "/d", new(""), false}, because(base.ParentNotNamed)},
+		{&LinkResource{m.scope, "/full", "/d", nil, false}, because(base.TooManyParents, MaxResourceParents)},
+		{&LinkResource{m.scope, "/a", "/", nil, false}, because(base.RootLinked)},
 		{&UnlinkResource{m.scope, "/", "/a"}, because(base.RootLinked)},
-		{&LinkResource{builtInScope, "/a", "/b", nil}, because(base.LinksInBuiltIn)},
+		{&LinkResource{builtInScope, "/a", "/b", nil, false}, because(base.LinksInBuiltIn)},
 		{&SetDisplayName{m.scope, "/a", "line\nbreak"}, because(base.NameInvisible)},
 		{&MoveResource{m.scope, "/a", "/z"}, because(base.LinksMoved, "/a")},
 		{&MoveResource{m.scope, "/z", "/c"}, because(base.LinksMoved, "/c")},
 	} {
 		m.refuses(byCluster(c.body), c.want)
 	}
-	if r := m.must(&LinkResource{m.scope, "/full", "/d", new("/p/0")}); len(r.Changes) != 2 {
+	if r := m.must(&LinkResource{m.scope, "/full", "/d", new("/p/0"), false}); len(r.Changes) != 2 {
 		t.Errorf("a move with %d parents changes %v", MaxResourceParents, r.Changes)
 	}
-	if r := m.must(&LinkResource{m.scope, "/full", "/d", new("/d")}); len(r.Changes) > 0 {
+	if r := m.must(&LinkResource{m.scope, "/full", "/d", new("/d"), false}); len(r.Changes) > 0 {
 		t.Errorf("a move to the same parent changes %v", r.Changes)
 	}
 }
@@ -65,9 +65,9 @@ func TestQuotaStopsOnlyGrowingLinks(t *testing.T) {
 	m := newFixture(t)
 	m.link("/a", "/b")
 	m.store.publish(withQuotas(m.store.State(), m.scope.Organisation, Quotas{Bytes: 1}))
-	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/c", nil}), because(base.BytesQuotaExceeded))
+	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/c", nil, false}), because(base.BytesQuotaExceeded))
 	m.refuses(byCluster(&SetDisplayName{m.scope, "/a", "Salaries"}), because(base.BytesQuotaExceeded))
-	m.must(&LinkResource{m.scope, "/a", "/c", new("/b")})
+	m.must(&LinkResource{m.scope, "/a", "/c", new("/b"), false})
 	m.must(&UnlinkResource{m.scope, "/a", "/c"})
 }
 
@@ -90,10 +90,10 @@ func TestAdminPermissionsOfLinks(t *testing.T) {
 	needs(&CloseResource{m.scope, "/plain", true})
 	needs(&CloseResource{m.scope, "/linked/below", true}) // the link still has no effect
 	m.refuses(by(emptyKey, &CloseResource{m.scope, "/linked", true}), missing("permission.get", own("permission")))
-	needs(&LinkResource{m.scope, "/a", "/b", nil},
+	needs(&LinkResource{m.scope, "/a", "/b", nil, false},
 		[2]string{create, on("a")}, [2]string{create, on("b")}, [2]string{"permission.get", own("permission")}, [2]string{"role.get", own("role")})
 	needs(&CloseResource{m.scope, "/linked", true})
-	needs(&LinkResource{m.scope, "/a", "/b/c", new("/b")}, [2]string{remove, on("a")})
+	needs(&LinkResource{m.scope, "/a", "/b/c", new("/b"), false}, [2]string{remove, on("a")})
 	needs(&UnlinkResource{m.scope, "/other", "/a"})
 }
 
@@ -124,12 +124,12 @@ func TestSearchForCyclesIsBounded(t *testing.T) {
 	m := newFixture(t)
 	var chain []Body
 	for i := range MaxAncestorLinks + 1 {
-		chain = append(chain, &LinkResource{m.scope, fmt.Sprint("/", i), fmt.Sprint("/", i+1), nil})
+		chain = append(chain, &LinkResource{m.scope, fmt.Sprint("/", i), fmt.Sprint("/", i+1), nil, false})
 	}
 	m.apply(chain...)
 	m.link("/a", "/1")
-	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/0", nil}), because(base.TooManyAncestors, MaxAncestorLinks))
-	m.refuses(byCluster(&LinkResource{m.scope, "/99", "/0", nil}),
+	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/0", nil, false}), because(base.TooManyAncestors, MaxAncestorLinks))
+	m.refuses(byCluster(&LinkResource{m.scope, "/99", "/0", nil, false}),
 		because(base.LinkCycle, "/99 -> /0 -> /1 -> /2 -> /3 -> /4 -> /5 -> … -> /94 -> /95 -> /96 -> /97 -> /98 -> /99"))
 }
 
@@ -153,7 +153,7 @@ func TestRemovingAndMovingManyLongResources(t *testing.T) {
 	long := strings.Repeat("x", 2000)
 	for i := range 400 {
 		inside, outside := fmt.Sprint("/ws/", i, long), fmt.Sprint("/ws-2/", i, long)
-		m.apply(&LinkResource{m.scope, inside, outside + "p", nil}, &LinkResource{m.scope, outside, inside, nil},
+		m.apply(&LinkResource{m.scope, inside, outside + "p", nil, false}, &LinkResource{m.scope, outside, inside, nil, false},
 			&SetDisplayName{m.scope, inside, "a"}, &SetDisplayName{m.scope, fmt.Sprint("/old/", i, long), "b"})
 	}
 	m.link("/ws-2", "/kept")
@@ -181,7 +181,7 @@ func TestDescendantsCostWhatTheTenantHolds(t *testing.T) {
 	for tenant := range 500 {
 		ws := fmt.Sprint("/ws/", tenant)
 		m.apply(&PutGrant{m.scope, Everyone, ws + "/public", []ID{readID}, nil}, &PutGrant{m.scope, "group:" + ws, ws + "/root", []ID{readID}, nil},
-			&LinkResource{m.scope, ws + "/a", ws + "/root", nil}, &LinkResource{m.scope, ws + "/b", ws + "/a", nil})
+			&LinkResource{m.scope, ws + "/a", ws + "/root", nil, false}, &LinkResource{m.scope, ws + "/b", ws + "/a", nil, false})
 		cost := func(principal, uri string) int {
 			return m.stepsOf(func(p *Project) {
 				d := Descendants{Subject: Subject{Principal: principal}, URI: uri}

@@ -162,7 +162,7 @@ func TestWhatTenantsMayDoBesideReservedGrants(t *testing.T) {
 	for _, body := range []Body{
 		&PutGrant{m.scope, "ben", "/team", nil, []ID{editorID}}, &AddMembers{m.scope, "group:g@/team", []string{"ben"}},
 		&RemoveMembers{m.scope, "group:g@/team", []string{"ben"}}, &CloseResource{m.scope, "/team/a/b", false}, &CloseResource{m.scope, "/team/a/b", true},
-		m.stopOn("anna", "/team", writeID), m.startOn("anna", "/team"), &LinkResource{m.scope, "/team/b", "/team/a", nil},
+		m.stopOn("anna", "/team", writeID), m.startOn("anna", "/team"), &LinkResource{m.scope, "/team/b", "/team/a", nil, false},
 		&RemovePrincipalFrom{m.scope, "anna", "/team"}, &DeleteGroup{m.scope, "group:g@/team", false},
 	} {
 		m.mustBy(by(teamKey, body))

@@ -23,7 +23,7 @@ func goldenHidden(round byte) (log []*Command) {
 	putPermission, putRole := &PutPermission{s, permission, name, "", nil}, &PutRole{s, role, name, "", []ID{permission}, nil, nil}
 	twice := []Body{
 		putPermission, putRole, &PutGroup{s, group, ""}, &AddMembers{s, group, []string{"anna"}}, grant("anna", "/a"),
-		&LinkResource{s, root + "/child", root + "/parent", nil}, &SetDisplayName{s, root, "Hidden"},
+		&LinkResource{s, root + "/child", root + "/parent", nil, false}, &SetDisplayName{s, root, "Hidden"},
 	}
 	add(slices.Concat(twice, twice)...)
 	add(&Revoke{s, "ben", root, nil, []ID{role}}, &RemoveMembers{s, group, []string{"ben"}}, &UnlinkResource{s, root + "/child", root + "/b"},

@@ -32,7 +32,7 @@ func goldenAtLimits() []*Command {
 		add(&PutScopedGroup{s, team, ""}, &AddMembers{s, team, []string{"c"}}, &SetCursor{s, fmt.Sprint(i), "", "1"})
 	}
 	for i := range MaxParents {
-		add(&LinkResource{s, "/shared", fmt.Sprint("/", i), nil})
+		add(&LinkResource{s, "/shared", fmt.Sprint("/", i), nil, false})
 	}
 	add(&PutGroup{s, "group:0", ""})
 	for i := 1; i < MaxGroupDepth; i++ {
@@ -46,7 +46,7 @@ func goldenBeyondLimits() []*Command {
 	s := goldenTenants
 	return goldenInTenants(
 		&AddMembers{s, "group:t@/new", []string{"c"}}, &AddMembers{s, "group:t@/new", []string{"group:0"}},
-		&LinkResource{s, "/shared", "/new", nil}, &SetCursor{s, "new", "", "1"})
+		&LinkResource{s, "/shared", "/new", nil, false}, &SetCursor{s, "new", "", "1"})
 }
 
 func goldenLogOfLevel28() []*Command {

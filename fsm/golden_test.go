@@ -122,8 +122,8 @@ var goldenCommands = map[string]Body{
 	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}, nil},
 	"50_put_scoped_group":                &PutScopedGroup{goldenScope, "group:eng@/büro", "Engineers"},
 	"51_end_access_in_projects":          &EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
-	"52_link_resource":                   &LinkResource{goldenScope, "/f/büro", "/f/1", nil},
-	"52_link_resource_with_previous":     &LinkResource{goldenScope, "/f/büro", "/f/2", new("/f/1")},
+	"52_link_resource":                   &LinkResource{goldenScope, "/f/büro", "/f/1", nil, false},
+	"52_link_resource_with_previous":     &LinkResource{goldenScope, "/f/büro", "/f/2", new("/f/1"), false},
 	"53_unlink_resource":                 &UnlinkResource{goldenScope, "/f/büro", "/f/2"},
 	"54_set_display_name":                &SetDisplayName{goldenScope, "/f/büro", "Gehälter"},
 	"55_set_cursor":                      &SetCursor{goldenScope, "outbox", "1", "2"},
@@ -190,7 +190,8 @@ var goldenCommands = map[string]Body{
 		Scope: goldenScope, URI: "/wiki/2", Parent: "/büro", Pass: goldenPass, Role: goldenLimit,
 		Previous: &PreviousLink{Parent: "/wiki/1", Pass: goldenID(3), Role: goldenID(0x19)},
 	},
-	"75_delete_link": &DeleteLink{Scope: goldenScope, URI: "/wiki/2", Parent: "/büro", Pass: goldenPass, Role: goldenLimit},
+	"52_link_resource_keeping_limits": &LinkResource{Scope: goldenScope, URI: "/wiki/2", Parent: "/büro", KeepsLimits: true},
+	"75_delete_link":                  &DeleteLink{Scope: goldenScope, URI: "/wiki/2", Parent: "/büro", Pass: goldenPass, Role: goldenLimit},
 	"40_change_grants": &ChangeGrants{
 		Scope: goldenScope,
 		Rights: []SharedRights{

@@ -42,7 +42,7 @@ func TestNoOpsAreRecorded(t *testing.T) {
 		&ChangeGrants{s, []SharedRights{{Roles: []ID{viewerID}}}, []GrantChange{{"u", "/b", 0}}},
 		&ChangeGrants{s, []SharedRights{{Roles: []ID{viewerID}, Revoked: true}}, []GrantChange{{"u", "/b", 0}}},
 		&PutGroup{s, "group:h", ""}, &DeleteGroup{s, "group:h", false}, &PutGroup{s, "group:g", ""}, join, leave,
-		&LinkResource{s, "/a", "/b", nil}, &UnlinkResource{s, "/a", "/b"}, &SetDisplayName{s, "/a", "A"}, &SetDisplayName{s, "/a", ""},
+		&LinkResource{s, "/a", "/b", nil, false}, &UnlinkResource{s, "/a", "/b"}, &SetDisplayName{s, "/a", "A"}, &SetDisplayName{s, "/a", ""},
 		&CloseResource{Scope: s, URI: "/a"}, &CloseResource{Scope: s, URI: "/a", Opened: true}, &Stop{s, "u", false}, &Stop{s, "u", true},
 	} {
 		commands = append(commands, byCluster(body))

@@ -47,7 +47,7 @@ func newWritersFixture(t *testing.T, level uint32) *machine {
 	m.deliver(
 		&PutGrant{s, "corp/anna", "/ws/1", nil, []ID{editorID}}, &PutGrant{s, "group:reviewers", "/ws/2", nil, []ID{editorID}},
 		&PutGroup{s, "group:team1", ""}, &AddMembers{s, "group:staff", []string{"corp/anna"}}, &AddMembers{s, "group:crew@/ws/4", []string{"u1"}},
-		&PutScopedRole{s, customID, "custom@/ws/3", "", []ID{writeID}, nil, nil}, &LinkResource{s, "/doc/1", "/folder/1", nil},
+		&PutScopedRole{s, customID, "custom@/ws/3", "", []ID{writeID}, nil, nil}, &LinkResource{s, "/doc/1", "/folder/1", nil, false},
 		&SetDisplayName{s, "/named/1", "One"}, &SetPrincipalName{s, "corp/anna", "Anna"},
 	)
 	m.acts("m+", stopOf("u9"))
@@ -88,7 +88,7 @@ func mappedWrites(s Scope) []Body {
 		&PutGroup{s, "group:team2", ""}, &PutGroup{s, "group:team1", "described"}, &DeleteGroup{s, "group:team1", false},
 		&DeleteGroup{s, "group:team2", false}, &DeleteGroup{s, "group:staff", false}, &DeleteGroup{s, "group:reviewers", false},
 
-		&LinkResource{s, "/doc/2", "/folder/1", nil}, &LinkResource{s, "/doc/1", "/elsewhere", new("/folder/1")},
+		&LinkResource{s, "/doc/2", "/folder/1", nil, false}, &LinkResource{s, "/doc/1", "/elsewhere", new("/folder/1"), false},
 		&UnlinkResource{s, "/doc/1", "/folder/1"}, &UnlinkResource{s, "/doc/2", "/folder/1"},
 		&SetDisplayName{s, "/named/1", ""}, &SetDisplayName{s, "/named/2", "Two"},
 		&SetPrincipalName{s, "corp/anna", ""}, &SetPrincipalName{s, "u2", "Uma"},
@@ -484,7 +484,7 @@ func randomWrite(r *rand.Rand, s Scope) Body {
 		&PutGrant{s, who, uri, nil, []ID{role}}, &Revoke{s, who, uri, nil, []ID{role}}, &RevokeAll{s, who, uri, flag},
 		&ChangeGrants{s, []SharedRights{{Roles: []ID{role}, Revoked: flag}}, []GrantChange{{who, uri, 0}, {who, other, 0}}},
 		&AddMembers{s, group, []string{who}}, &RemoveMembers{s, group, []string{who}}, &PutGroup{s, group, pick("", "a")}, &DeleteGroup{s, group, flag},
-		&LinkResource{s, uri, other, nil}, &UnlinkResource{s, uri, other},
+		&LinkResource{s, uri, other, nil, false}, &UnlinkResource{s, uri, other},
 		&SetDisplayName{s, uri, pick("", "a")}, &SetPrincipalName{s, who, pick("", "a")},
 		&UpdateRole{s, role, pick("", "editor", "viewer", "reader"), pick("", "a"), nil, nil, nil},
 		&RemovePrincipal{s, who}, &RemovePrincipalFrom{s, who, uri}, &RemoveResource{s, uri, flag}, &MoveResource{s, uri, other},

@@ -17,7 +17,7 @@ type Restriction struct {
 	Organisation ID
 	Project      string // empty for users and providers
 	Name         string // of the principal, key, provider, project, resource, role or permission
-	Detail       string // the id of a key, or what expires, is stopped or is required
+	Detail       string // the id of a key, or what expires, is stopped, is required or was limited
 }
 
 // A RestrictionKind is a kind of restriction. The API uses these names.
@@ -37,6 +37,7 @@ const (
 	RestrictionResourceStop    RestrictionKind = "resource_stop" // of permissions that the backup lacks
 	RestrictionRequirement     RestrictionKind = "requirement"
 	RestrictionReserved        RestrictionKind = "reserved"
+	RestrictionLinkLimit       RestrictionKind = "link_limit"
 )
 
 // maxLifted limits how many restrictions of one kind LiftedSince lists.
@@ -67,6 +68,7 @@ func (s *State) LiftedSince(before *State) Lifted {
 				l.addStops(was, o, old, p)
 				l.addOfProject(o, old, p)
 				l.addRules(o, old, p)
+				l.addLinkLimits(o, old, p)
 			}
 		}
 	}
@@ -144,6 +146,18 @@ func (l *Lifted) addRules(o *Organisation, old, p *Project) {
 			}
 			l.add(Restriction{RestrictionRequirement, o.ID, p.Name, permission.Name, strings.Join(texts, " or ")})
 		}
+	}
+}
+
+// addLinkLimits adds the resources that have only limited links to a parent, and get a plain one back.
+func (l *Lifted) addLinkLimits(o *Organisation, old, p *Project) {
+	var last Link // two resources can have several links, which are adjacent
+	for limited := range project.ViewOf(old).LimitedLinks() {
+		plain := Link{Child: limited.Child, Parent: limited.Parent}
+		if plain != last && p.HasLink(plain) && !old.HasLink(plain) {
+			l.add(Restriction{RestrictionLinkLimit, o.ID, p.Name, plain.Child, "link to " + plain.Parent})
+		}
+		last = plain
 	}
 }
 

@@ -246,7 +246,7 @@ func (c *replicaComparer) runMixedHistory(seed uint64) {
 		case step == 230:
 			c.play(m, restoreOf(rootID, backup, MaxChunkBytes)...)
 		case n == 0:
-			c.play(m, byCluster(&LinkResource{m.scope, child, h.uri(false, 1), nil}))
+			c.play(m, byCluster(&LinkResource{m.scope, child, h.uri(false, 1), nil, false}))
 		case n == 1:
 			link := pick(r, append(slices.Collect(m.project().LinksFrom("/", Link{})), Link{}))
 			c.play(m, byCluster(&UnlinkResource{m.scope, link.Child, link.Parent}))

@@ -13,7 +13,7 @@ func goldenDeltas(t testing.TB) (whole, changes []byte, after *Project) {
 	m := newFixtureAt(t, 21)
 	for _, body := range []Body{
 		newKey(builtInScope, emptyKey, ID{}), m.provider("corp", withSCIM),
-		&PutGroup{m.scope, "group:a", ""}, &AddMembers{m.scope, "group:a", []string{"usr_1"}}, &LinkResource{m.scope, "/a", "/project/456", nil},
+		&PutGroup{m.scope, "group:a", ""}, &AddMembers{m.scope, "group:a", []string{"usr_1"}}, &LinkResource{m.scope, "/a", "/project/456", nil, false},
 		&CloseResource{Scope: m.scope, URI: "/a/b"}, &Stop{m.scope, "usr_2", false},
 		&SetConditions{Scope: m.scope, Role: viewerID, Conditions: []string{"amount <= 5", "region in eu, us"}},
 	} {

@@ -79,6 +79,9 @@ func TestPutAndDeleteLinks(t *testing.T) {
 			{"Apply", `"dry_run": true, "changes": [{"put_link": {` + upToViewer + `}}]`, `"ben"`, "anna:read"},
 			{"Apply", `"changes": [{"put_link": {` + upToViewer + `}, ` + in2090 + `}]`, `"until":"2090-`, "anna:read ben:read"},
 			{"UnlinkResource", pageInSpace, `"changed":true`, ""},
+			{"Apply", `"changes": [{"put_link": {` + forHolders + `}}, {"link_resource": {` + pageInSpace + `}}]`, "LINK_LIMITED", ""},
+			{"PutLink", forHolders, `"changed":true`, "anna:read anna:write"},
+			{"Apply", `"changes": [{"delete_link": {` + forHolders + `}}, {"link_resource": {` + pageInSpace + `}}]`, `"changed":true`, everybody},
 		} {
 			w.shows(w.ctx, "ChangesService/"+step.call, step.request, step.response)
 			w.wantAccess(step.access)

@@ -97,7 +97,7 @@ const (
 	// lets a SignReview be a part of a transaction. The history has a single change after a precondition under that change's call.
 	LevelOfConditionalWrites = 34
 
-	// LevelOfLimitedLinks adds PutLink and DeleteLink: links with a pass, a role or an expiry.
+	// LevelOfLimitedLinks adds PutLink, DeleteLink and LinkResource.KeepsLimits: links with a pass, a role or an expiry.
 	LevelOfLimitedLinks = 34
 )
 

@@ -66,6 +66,9 @@ func (p *Project) LinksBetween(child, parent string) []Link {
 	return slices.DeleteFunc(p.links.Between(child, parent), ViewOf(p).IsHiddenLink)
 }
 
+// LimitedLinks yields the stored links that have a pass or a role, in order.
+func (p View) LimitedLinks() iter.Seq[Link] { return p.visible(p.links.LimitedFrom("/", Link{})) }
+
 // WithoutLimits returns the project as it would be if links had no passes and roles.
 func (p *Project) WithoutLimits() *Project {
 	if !p.links.HasLimited() {

@@ -49,6 +49,10 @@ func subjectOfRestriction(r Record) subject {
 		s.who = r.Detail
 	case fsm.RestrictionExpiry:
 		s.on = r.Detail
+	case fsm.RestrictionLinkLimit: // the history has the removal of the plain link
+		s.kind = kindLink
+		s.who = strings.TrimPrefix(r.Detail, "link to ")
+		s.on = r.Name
 	case fsm.RestrictionResourceStop:
 		_, s.on, _ = strings.Cut(r.Detail, " on ")
 	}

@@ -253,7 +253,10 @@ func TestLinksReturnByTheirLimits(t *testing.T) {
 		"resource unlink /d --from /p --at 2097-01-01 --yes --reason shortened")
 	text := clitest.Remit(t, "snapshot", "restore", backup, "--dry-run").Stderr
 	expectTexts(t, text, "/a (to /p)", "/b (to /p for holders of pass up to role viewer)", "/c (to /p up to role guest)",
-		"restricted", "unshared", "retired", "/d (link to /p)", "shortened")
+		"restricted", "unshared", "retired", "/d (link to /p)", "shortened", "links lose their limits", "/a (link to /p)")
+	if strings.Contains(text, "the history does not show") {
+		t.Errorf("a record is not attributed to its change:\n%s", text)
+	}
 	if strings.Contains(text, "/kept") {
 		t.Errorf("a link that both states have is listed:\n%s", text)
 	}

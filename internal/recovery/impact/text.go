@@ -30,6 +30,7 @@ var headings = []struct {
 	{fsm.RestrictionRequirement, "permissions lose requirements"},
 	{fsm.RestrictionReserved, "permissions are no longer reserved"},
 	{fsm.RestrictionResourceStop, "stops on resources are lifted"},
+	{fsm.RestrictionLinkLimit, "links lose their limits"},
 	{fsm.RestrictionExpiry, "expiries are removed or extended"},
 	{kindGrant, "revoked grants return"},
 	{kindMembership, "removed members return"},

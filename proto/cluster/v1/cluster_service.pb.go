@@ -2185,7 +2185,7 @@ func (x *LiftedRestrictions) GetTotals() map[string]int32 {
 type LiftedRestriction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One of stop, invalidated_key, deactivated_user, deleted_user, provider, deleted_project, closed_resource, role_conditions, expiry,
-	// requirement, reserved and resource_stop (of permissions that the backup lacks).
+	// requirement, reserved, link_limit (a plain link returns where all had limits) and resource_stop (of permissions that the backup lacks).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The organisation ID.
 	OrganisationId string `protobuf:"bytes,2,opt,name=organisation_id,json=organisationId,proto3" json:"organisation_id,omitempty"`
@@ -2193,7 +2193,7 @@ type LiftedRestriction struct {
 	ProjectName string `protobuf:"bytes,3,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// The principal, key, provider, project, resource, role or permission, as it is named after the restore.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	// For a key, its ID. For an expiry, what expires.
+	// For a key, its ID. For an expiry, what expires. For a link_limit, the link.
 	Detail        string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -118,9 +118,6 @@ var (
 		"a row for a limited link must have only a resource, a limited parent, and at least one of holders_of, up_to and until")
 	LimitEmpty = reason.New(codes.InvalidArgument, "INVALID_LINK",
 		"%s is empty: give it a value, or omit the field for a link without that limit", "field")
-	LimitsOverridden = reason.New(codes.FailedPrecondition, "LINK_LIMITED",
-		"the link from %q to %q has limits or expires, and a plain link would lift that: if you mean to, replace it with PutLink",
-		"resource", "parent")
 	ParentLimited = reason.New(codes.InvalidArgument, "INVALID_LINK",
 		"the parent %q has holders_of, up_to or until, which only a stored link can have: store it with PutLink instead", "parent")
 	StopRowUnclear = reason.New(codes.InvalidArgument, "INVALID_ROW",

@@ -6,31 +6,17 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
 // LinkResource links a resource to a parent, or moves it from one to another.
 func (s *Service) LinkResource(ctx context.Context, req *changesv1.LinkResourceRequest) (*changesv1.LinkResourceResponse, error) {
 	c, v := rpc.InProject(ctx)
-	if err := requireNoLimits(v.Project, req); err != nil {
-		return nil, err
-	}
-	result, token, err := s.Write(ctx, c, &fsm.LinkResource{Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri, Previous: req.PreviousParentUri})
+	result, token, err := s.Write(ctx, c, &fsm.LinkResource{
+		Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri, Previous: req.PreviousParentUri,
+		KeepsLimits: !req.GetOverrideLimits() && v.State.Level >= fsm.LevelOfLimitedLinks, // below that level, no link has limits
+	})
 	return &changesv1.LinkResourceResponse{Changed: new(len(result.Changes) > 0), Token: token, Closed: result.IsClosed}, err
-}
-
-// requireNoLimits fails if a new plain link would lift the limits or the expiry of an existing one, unless the request says so.
-func requireNoLimits(p *fsm.Project, req *changesv1.LinkResourceRequest) error {
-	if req.GetOverrideLimits() || !p.HasLimitedLinks() && !p.HasEnds() {
-		return nil
-	}
-	plain, _ := fsm.ParseLink(req.ResourceUri, req.ParentUri) // the command rejects an invalid one
-	isPermanent := p.HasLink(plain) && p.LinkEnd(plain) == 0
-	if !isPermanent && len(p.LinksBetween(plain.Child, plain.Parent)) > 0 {
-		return problem.LimitsOverridden.With(plain.Child, plain.Parent)
-	}
-	return nil
 }
 
 func replayLinkResource(c *rpc.Call, req *changesv1.LinkResourceRequest, _ fsm.ID, token string) (*changesv1.LinkResourceResponse, error) {
