@@ -104,12 +104,16 @@ func (l *linking) run(cmd *cobra.Command, client changesv1.ChangesServiceClient,
 	return l.c.Say(cmd, response, "%s", l.outcome(result))
 }
 
-// prepare plans the steps. A key that may link a resource need not be able to read it, so that is no error.
+// prepare plans the steps. A key that may link a resource need not be able to read it, so that is no error for a plain link.
 func (l *linking) prepare(cmd *cobra.Command) (err error) {
 	l.stored, err = readLinks(l.c, cmd, l.child)
-	if err != nil && !l.limits.isZero() && !l.keepOther {
-		cmd.PrintErrf("warning: cannot read the links of %s: if it has another link to %s, these limits do not restrict that one\n",
-			cli.Name(l.child), cli.Name(string(l.to)))
+	isPlain := l.limits.isZero() && l.until.IsZero()
+	if err != nil && !isPlain && !l.keepOther { // the node guards only plain links
+		return &cli.Failure{
+			Message: fmt.Sprintf("nothing changed: cannot read the links of %s, and access through this one would add to that through another link to %s",
+				cli.Name(l.child), cli.Name(string(l.to))),
+			Hint: "use a key that may read the resource's grants; --keep-other-links adds this link whatever the others are",
+		}
 	}
 	if len(linksTo(l.stored, string(l.to))) > 0 {
 		l.limits = l.limits.byName(l.c, cmd)

@@ -84,7 +84,16 @@ func TestImportLiftsNoLimitThatItCannotRead(t *testing.T) {
 	clitest.Stage(t, "resource link /a --to /p --holders-of pass")
 	key := clitest.NarrowKey(t, "principal.assignment.create /", "permission.get /", "role.get /")
 	clitest.Says(t, cli.ExitError, importing(t, "resource,parent\n/a,/p\n", key), "a plain link would lift that")
+	expiring := []string{"resource", "link", "/a", "--to", "/p", "--until", "365d", key}
+	clitest.Says(t, cli.ExitError, expiring, "cannot read the links of /a")
 	wantLimitedLinks(t, "/a,,,/p,pass,,\n")
+}
+
+func TestImportIgnoresAnEmptyColumnOfLinks(t *testing.T) {
+	t.Parallel()
+	startWithPass(t)
+	const row = `{"resource":"/a","parent":"/b","expires_at":null,"until":null}`
+	clitest.Says(t, cli.ExitOK, importing(t, row, "--links", "--ignore-column", "expires_at", "--ignore-column", "until"), "1 change")
 }
 
 func TestImportChangesLimits(t *testing.T) {

@@ -17,8 +17,16 @@ import (
 
 // isLimitKey reports whether a key of a JSON object is that of a limit or expiry. Unlike an empty cell, one without a value is a mistake.
 func (c *columns) isLimitKey(key string) bool {
-	return c.ofLinks && slices.ContainsFunc([]field{holdersOf, upTo, until}, func(f field) bool {
-		return slices.Contains(usual[f], plain(key)) || c.named[f] != "" && strings.EqualFold(c.named[f], key)
+	isKey := func(name string) bool { return name != "" && strings.EqualFold(name, key) }
+	if !c.ofLinks || slices.ContainsFunc(c.ignored, isKey) {
+		return false
+	}
+	// The other names of an expiry, such as expires_at, are also those of an application's own columns.
+	if isKey(string(until)) || isKey(c.named[until]) {
+		return true
+	}
+	return slices.ContainsFunc([]field{holdersOf, upTo}, func(f field) bool {
+		return slices.Contains(usual[f], plain(key)) || isKey(c.named[f])
 	})
 }
 
