@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -78,7 +79,7 @@ func (f *listFilter) isWanted(cmd *cobra.Command, permission string) (bool, erro
 	case isSet("type") && f.typeName == "":
 		return false, cli.Usagef("--type must not be empty")
 	case f.resource+f.typeName == "":
-		return false, cli.Usagef("a filter requires --resource with a template, such as '/doc/{id:int}'")
+		return false, cli.Usagef("a filter requires --resource with a template, such as '/doc/{id:int}', or --type")
 	case permission == "":
 		return false, cli.Usagef("%s requires a PERMISSION, such as document.read", flag)
 	case isSet("limit") || isSet("cursor"):
@@ -141,7 +142,7 @@ func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *acce
 		if response.SearchFilter == nil {
 			return api.ErrOlderNode
 		}
-		return c.Print(cmd, response, func() error { return cli.WriteLines(cmd, []string{response.GetSearchFilter()}) })
+		return c.Print(cmd, response, func() error { return cli.WriteLines(cmd, []string{escapeControls(response.GetSearchFilter())}) })
 	}
 	if len(f.fixed.Values) > 0 && response.GetCandidates() == nil { // the node has ignored --fixed, so the filter selects too many rows
 		return api.ErrOlderNode
@@ -167,6 +168,19 @@ func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *acce
 		lines = append(lines, fmt.Sprintf("-- %s%d = %v", sign, i+1, arg))
 	}
 	return cli.WriteLines(cmd, lines)
+}
+
+// escapeControls escapes the control characters that JSON allows in a string, which a terminal would interpret.
+func escapeControls(json string) string {
+	var escaped strings.Builder
+	for _, r := range json {
+		if unicode.IsControl(r) {
+			fmt.Fprintf(&escaped, `\u%04x`, r)
+		} else {
+			escaped.WriteRune(r)
+		}
+	}
+	return escaped.String()
 }
 
 // treeLines has a line for each node, with operands indented below their operator.

@@ -23,6 +23,7 @@ func TestWherePrintsAListFilter(t *testing.T) {
 	answers(t, typed+"--below /ws/1 --fixed folder=3", 0, "AND\n  folder IN 3\n  ws IN 1\n  id NOT_NULL\n", "")
 	answers(t, typed+"--as agent:x --sql sqlite", 0, "(1 = 0)\n", "")
 	answers(t, typed+"--below /ws/2 --store opensearch", 0, `{"match_none":{}}`+"\n", "")
+	clitest.Says(t, 0, strings.Fields(where+"--resource /ws/1/doc/{id} --parent /ws/1/folder/{f:int} --store opensearch"), `\u007f-\u009f]`)
 	clitest.Says(t, 0, strings.Fields(typed+"--store qdrant --field id=metadata.doc_id"), `{"key":"metadata.doc_id","match":{"any":[7,8]}}`)
 	for command, want := range map[string]string{
 		typed + "--sql postgres":      `"ws" = $1::bigint AND ("id" = ANY($2::bigint[]) OR "folder" = $3::bigint)`,

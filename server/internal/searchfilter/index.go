@@ -49,6 +49,9 @@ func ParseIndex(described *accessv1.SearchIndex, columns []string) (*Index, erro
 			return nil, invalid("invalid field %.64q for the column %s: expected up to %d letters, digits, _ and -, with dots as in metadata.page_id",
 				name, column, maxFieldBytes)
 		}
+		if name == "_id" && x.store == (openSearch{}) { // which fails for the empty string, and so only for some principals
+			return nil, invalid("the column %s cannot use OpenSearch's _id: store it in a field of its own", column)
+		}
 		if other, isTaken := columnOf[name]; isTaken {
 			return nil, invalid("the columns %s and %s both have the field %s: give each its own", other, column, name)
 		}

@@ -156,6 +156,7 @@ func TestInvalidIndexes(t *testing.T) {
 		{"elasticsearch", "id", "id", "expected opensearch or qdrant"},
 		{"qdrant", "page_id", "id", `no template has the column "page_id": name the fields of id, ws`},
 		{"qdrant", "id", "ws", "the columns id and ws both have the field ws"},
+		{"opensearch", "id", "_id", "store it in a field of its own"},
 		{"qdrant", "id", "", "invalid field"},
 		{"qdrant", "id", "pages[].id", "invalid field"},
 		{"opensearch", "id", "meta*data", "invalid field"},

@@ -88,7 +88,8 @@ def _text(row: object, column: str, kind: str) -> str | None:
     try:
         value = row[column] if isinstance(row, Mapping) else getattr(row, column)
     except (KeyError, AttributeError) as error:
-        raise _wrong(column, "is missing: select it under that name, or pass columns_of") from error
+        advice = "select it under that name, or pass columns_of to the client's list_page"
+        raise _wrong(column, f"is missing: {advice}") from error
     if isinstance(value, bytes):  # as mysqlclient returns text with a binary collation
         with suppress(UnicodeDecodeError):
             value = value.decode()

@@ -102,12 +102,13 @@ class SearchPager(Pager[SearchFilter, R, SearchResult[H, R]]):
         yield step
         rows: object = step.rows
         if not isinstance(rows, Mapping):
-            message = f"load returned a {type(rows).__name__}: expected a dict from each key to its row"
+            message = f"load returned a {type(rows).__name__}: expected a dict, as in {{row.id: row for row in rows}}"
             raise InvalidArgumentError("INVALID_ROW", message)
         if unrequested := rows.keys() - keys:
             returned, requested = reprlib.repr(unrequested.pop()), reprlib.repr(keys)
             message = f"load returned the key {returned}, which is not in {requested}"
-            raise InvalidArgumentError("INVALID_ROW", f"{message}: key and load must use the same type of key")
+            advice = "key and load must use the same type of key, and load must return no other rows"
+            raise InvalidArgumentError("INVALID_ROW", f"{message}: {advice}")
         return {key: row for key, row in rows.items() if row is not None}
 
     def _question(self, columns: object) -> Question | None:
