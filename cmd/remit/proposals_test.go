@@ -283,7 +283,9 @@ var comparedProposals = []string{
 	"access/explain.go sync why", // TestExplanationPointsToTheRows
 	"api/advice.go sync why",     // TestOffboardingRemovesWhatItCanAndFails
 	// TestHandMadePlainLinkVoidsALimit runs these.
-	"policy/deployment_links.go resource unlink", "api/advice.go export",
+	"policy/plan_links.go resource unlink", "api/advice.go export",
+	// TestPlainLinkLiftsNoLimitOfOthers compares this.
+	"policy/plan_links.go resource unlink",
 	// TestLinkExpiry and TestSecondLinkNeedsAFlag compare these.
 	"access/endings.go resource link", "access/link.go resource unlink", "access/link_plan.go resource link",
 	// The tests of internal/recovery/impact run or compare these.

@@ -69,7 +69,8 @@ func TestPlainLinkLiftsNoLimitOfOthers(t *testing.T) {
 	says(t, "check anna read --on /b", cli.ExitDenied)
 
 	deploys(t, limited, "--yes", cli.ExitOK)
-	says(t, "apply -f "+clitest.Saved(t, "plain.yaml", "{owns: /b, links: {/b: /a}}"), cli.ExitError, "would lift")
+	says(t, "apply -f "+clitest.Saved(t, "plain.yaml", "{owns: /b, links: {/b: /a}}"), cli.ExitError, "would lift",
+		"remit resource unlink /b --from /a")
 	says(t, "check anna read --on /b", cli.ExitDenied)
 }
 
