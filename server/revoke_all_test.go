@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/fsm"
@@ -59,5 +60,22 @@ func TestRevokeAll(t *testing.T) {
 	}
 	if got := [3]int{changesSeen(s.ctx, true), changesSeen(s.ctx, false), changesSeen(key.ctx, true)}; got != [3]int{3, 2, 2} {
 		t.Errorf("only an auditor who asks may see the request beside the two revocations: got %v", got)
+	}
+}
+
+// A client whose first response was lost must not take the retry's for the end.
+func TestRetriedRevokeAllAsksForMore(t *testing.T) {
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("grant anna /a")
+	request := &changesv1.ApplyRequest{ProjectName: project, RevokeAll: &changesv1.RevokeAll{PrincipalId: "anna", ResourceUri: "/a"}}
+	for _, call := range []struct {
+		key  string
+		more bool
+	}{{"a", false}, {"a", true}, {"b", false}} {
+		ctx := metadata.AppendToOutgoingContext(s.ctx, "remit-request-id", strings.Repeat(call.key, 32))
+		response, err := changesv1.NewChangesServiceClient(s.conn).Apply(ctx, request)
+		if err != nil || response.GetMoreToRevoke() != call.more {
+			t.Errorf("%+v: got %v, %v", call, response, err)
+		}
 	}
 }

@@ -1370,7 +1370,7 @@ type ApplyResponse struct {
 	// Set only by nodes that accept changes of mapped records. Others fail with MAPPED_RECORD.
 	MappingWarning *string `protobuf:"bytes,190,opt,name=mapping_warning,json=mappingWarning,proto3,oneof" json:"mapping_warning,omitempty"`
 	// Whether revoke_all has left grants, since it takes up to 1,000 at a time. If true, repeat it.
-	// Unset if it was ignored, or the request is a retry.
+	// Unset if it was ignored. Always true for a retry, so repeat it with a new idempotency key.
 	MoreToRevoke *bool `protobuf:"varint,9,opt,name=more_to_revoke,json=moreToRevoke,proto3,oneof" json:"more_to_revoke,omitempty"`
 	// With list_rejections, the changes that would be rejected, in order.
 	Rejections    []*Rejection `protobuf:"bytes,10,rep,name=rejections,proto3" json:"rejections,omitempty"`

@@ -94,6 +94,9 @@ func hasExpiry(req *changesv1.ApplyRequest) bool {
 // replayApply answers changes that were made before: one as if it had come alone. Of several, nothing but that is known.
 func (s *Service) replayApply(c *rpc.Call, req *changesv1.ApplyRequest, id fsm.ID, token string) (*changesv1.ApplyResponse, error) {
 	resp := &changesv1.ApplyResponse{Token: token}
+	if req.RevokeAll != nil { // whether it had finished is not remembered, and a client would otherwise stop halfway
+		resp.MoreToRevoke = new(true)
+	}
 	if len(req.Changes) != 1 {
 		return resp, s.requireNoRemainsAgain(c, req, token)
 	}
