@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"maps"
@@ -21,7 +20,11 @@ import (
 // of a request have no limits, and one working route suffices.
 
 // A Bypass is a route around the limits of a link. Its message continues a sentence about that link.
-type Bypass struct{ Problem, Remedy string }
+type Bypass struct {
+	Problem, Remedy string
+	// isPlainLink means that the route is a plain link to the same parent. A project can store both, so a file can list both.
+	isPlainLink bool
+}
 
 func (b *Bypass) Error() string { return b.Problem + ": " + b.Remedy }
 
@@ -265,7 +268,7 @@ func bypassBySent(t *fsm.ResourceType, sent string, isChild bool) *Bypass {
 	}
 	problem := fmt.Sprintf("is bypassed, because the type %s sends the parent %s, "+
 		"through which its checks reach the same ancestors without the pass", t.Name, cli.Name(sent))
-	return &Bypass{problem, remedy}
+	return &Bypass{Problem: problem, Remedy: remedy}
 }
 
 // CheckLimitByPath fails if a link with a limit leads to a resource that its child inherits from anyway. It takes resources or templates.
@@ -295,7 +298,10 @@ func IneffectiveLinks(types *fsm.Schema, links map[planner.Record]planner.Expiry
 		for _, r := range limited {
 			var bypass *Bypass
 			if until, hasPlain := links[link(r.Resource, r.Name)]; hasPlain && until >= links[r] {
-				bypass = &Bypass{"limits nothing, because the resource also has that link without limits", "remove one of the two"}
+				bypass = &Bypass{
+					Problem: "limits nothing, because the resource also has that link without limits", Remedy: "remove one of the two",
+					isPlainLink: true,
+				}
 			} else if r.HoldersOf != "" {
 				bypass = h.bypassOf(r.Resource, r.Name)
 			}
@@ -306,7 +312,7 @@ func IneffectiveLinks(types *fsm.Schema, links map[planner.Record]planner.Expiry
 	}
 }
 
-// bypassedLinks finds the file's links whose limits have no effect, given the types and all links that are stored with them.
+// bypassedLinks finds the file's links with holders_of that the types bypass, given all links that are stored with them.
 func (f *file) bypassedLinks(types *fsm.Schema, stored []linked) (wrong mistakes) {
 	if passes, roles := limitsOf(f.links); len(passes)+len(roles) == 0 {
 		return nil
@@ -320,15 +326,15 @@ func (f *file) bypassedLinks(types *fsm.Schema, stored []linked) (wrong mistakes
 	bypasses := maps.Collect(IneffectiveLinks(types, expiries))
 	for _, l := range f.links {
 		for _, p := range l.parents {
-			if bypass := bypasses[l.record(p)]; bypass != nil && !wrong.isFull() {
-				wrong.add(cmp.Or(p.holdersOf, p.upTo).at, "the %s %v", subject(l.record(p)), bypass)
+			if bypass := bypasses[l.record(p)]; bypass != nil && !bypass.isPlainLink && !wrong.isFull() {
+				wrong.add(p.holdersOf.at, "the %s %v", subject(l.record(p)), bypass)
 			}
 		}
 	}
 	return wrong
 }
 
-// requireNoBypass prints the links of the files that their types or other links bypass.
+// requireNoBypass prints the links of the files that their types bypass.
 func (s *fileSet) requireNoBypass(cmd *cobra.Command) error {
 	all := s.combined(s.files[0])
 	for _, f := range s.files {

@@ -123,6 +123,9 @@ func (e *Export) Write(to io.Writer) (notes []string, err error) {
 	}
 	notes = append(e.leaveOutInherited(), e.typeNotes()...)
 	for r, bypass := range IneffectiveLinks(e.types.schema, e.storedLinks) {
+		if bypass.isPlainLink {
+			continue
+		}
 		notes = append(notes, fmt.Sprintf("remit apply rejects the file until you correct what remit lint lists: the %s %s",
 			subject(r), bypass.Problem))
 		break

@@ -37,8 +37,7 @@ func TestApplyLimitedLinks(t *testing.T) {
 			t.Errorf("anna edits, ben edits, ben reads: got %s, want %s", got, want)
 		}
 	}
-	s.converges(withLimits+"links: {/w/b: [{parent: /w/a, until: 2099-01-31}, {parent: /w/a, holders_of: pass}]}",
-		"+ link /w/b to /w/a for holders of pass")
+	s.converges(withLimits+"links: {/w/b: [/w/a, {parent: /w/a, holders_of: pass}]}", "+ link /w/b to /w/a for holders of pass")
 	access("true true true")
 	s.converges(withLimits+"links: {/w/b: {parent: /w/a, holders_of: pass}}", "- link /w/b to /w/a")
 	access("true false false")
@@ -95,21 +94,6 @@ func TestInvalidLimits(t *testing.T) {
 	requiring := strings.Replace(withLimits, "pass: }", "pass: {requires: [read]}}", 1) + "links: {/w/b: {parent: /w/a, holders_of: pass}}"
 	if got := fmt.Sprint(judge(requiring)); !strings.Contains(got, "{5 24} ") || !strings.Contains(got, "requirement") {
 		t.Errorf("a pass with requirements: %s", got)
-	}
-}
-
-func TestPlainLinkBesideALimitedOne(t *testing.T) {
-	for parents, isVoid := range map[string]bool{
-		"/w/a, {parent: /w/a, holders_of: pass}":                           true,
-		"{parent: /w/a, up_to: viewer, until: 2099-01-01}, /w/a":           true,
-		"{parent: /w/a, until: 2099-01-01}, {parent: /w/a, up_to: viewer}": false,
-		"/w/c, {parent: /w/a, holders_of: pass}":                           false,
-	} {
-		f, wrong := read("f", []byte(withLimits+"links: {/w/b: ["+parents+"]}"))
-		got := fmt.Sprint(f.bypassedLinks(nil, f.links))
-		if len(wrong) > 0 || strings.Contains(got, "limits nothing") != isVoid {
-			t.Errorf("%s: got %v and %s", parents, wrong, got)
-		}
 	}
 }
 

@@ -28,7 +28,7 @@ func TestLimitedLinksRoundTrip(t *testing.T) {
 	t.Parallel()
 	startWithPass(t)
 	clitest.Stage(t, "role create =viewer --permission document.read")
-	const all = "/f/1,/e,,,,,\n/f/1,,,/f/0,,'=viewer,\n/f/2,,,/f/1,pass,viewer," + linkEnd +
+	const all = "/f/1,/f/0,,,,,\n/f/1,,,/f/0,,'=viewer,\n/f/2,,,/f/1,pass,viewer," + linkEnd +
 		"\n/f/3,,,/f/1,,," + linkEnd + "\n/f/1,,Top,,,,\n"
 	clitest.Says(t, cli.ExitOK, importing(t, limitsHeader+all), "5 changes")
 	backup := filepath.Join(t.TempDir(), "backup.snapshot")
