@@ -107,7 +107,10 @@ class LocalFailureTest {
   /** Returns what the application prints. */
   private static String runApplication(RemitNode node, String option, String classPath) throws IOException {
     String java = System.getProperty("java.home") + "/bin/java";
-    Process process = node.command().command(java, "-XX:TieredStopAtLevel=1", option, "-cp", classPath, Application.class.getName())
+    // A JVM writes its statistics and Netty's libraries to /tmp, and would stall with a busy disk.
+    String tmpdir = "-Djava.io.tmpdir=" + System.getProperty("java.io.tmpdir");
+    Process process = node.command()
+        .command(java, "-XX:TieredStopAtLevel=1", "-XX:+PerfDisableSharedMem", tmpdir, option, "-cp", classPath, Application.class.getName())
         .redirectError(ProcessBuilder.Redirect.DISCARD).start();
     return new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
   }
