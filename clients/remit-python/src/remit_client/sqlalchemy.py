@@ -2,22 +2,19 @@
 
 import math
 from collections.abc import Mapping
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
 import sqlalchemy as sa
 from sqlalchemy import ColumnElement
 from sqlalchemy.engine.default import DefaultDialect
-from sqlalchemy.exc import CompileError
-from sqlalchemy.ext.compiler import compiles
-from sqlalchemy.sql.compiler import SQLCompiler
-from sqlalchemy.sql.functions import FunctionElement
 from sqlalchemy.types import NullType, TypeEngine
 
 from ._links import Parents
-from ._list_filter import FilterColumn, FilterNode, ListFilter
+from ._list_filter import ListFilter
 from ._model_table import TEXT_TYPES, ModelType, TypedTable
-from ._sql import PATH, Storage, render
+from ._sql import PATH
+from ._sqlalchemy_condition import Condition
 from ._where import Where
 
 if TYPE_CHECKING or hasattr(sa, "ColumnExpressionArgument"):
@@ -65,12 +62,20 @@ class ModelTable(TypedTable):
 
         For a query with aliases, `alias` replaces the model, and `columns` replaces single columns.
         """
+        found = self._own_columns if alias is None and not columns else self._find_columns(alias, columns)
+        return Condition(self._tree_of(allowed), found)
+
+    @cached_property
+    def _own_columns(self) -> dict[str, ColumnElement[Any]]:
+        return self._find_columns(None, None)
+
+    def _find_columns(self, alias: Any, columns: _Columns | None) -> dict[str, ColumnElement[Any]]:
         model, given = self._model if alias is None else alias, {**self._columns, **(columns or {})}
         self._require_mentioned(given)
         found = {name: _column(model, given, name) for name in self._types}
         for name, column in found.items():
             _model_type(column.type).choose(name, self._types[name])
-        return _Condition(self._tree_of(allowed), found)
+        return found
 
 
 def covered(column: ColumnExpressionArgument[Any], where: Where) -> ColumnElement[bool]:
@@ -80,7 +85,7 @@ def covered(column: ColumnExpressionArgument[Any], where: Where) -> ColumnElemen
 
         select(Document).where(covered(Document.path, remit.where("anna", "document.read")))
     """
-    return _Condition(where, {PATH: column})
+    return Condition(where, {PATH: column})
 
 
 def _column(model: Any, columns: _Columns, name: str) -> ColumnElement[Any]:
@@ -121,65 +126,8 @@ def _model_type(kind: TypeEngine[Any]) -> ModelType:
     return ModelType(name)
 
 
-def _places(kind: TypeEngine[Any]) -> int | None:
-    """Return the places of the `Decimal` that SQLAlchemy makes of a float."""
-    if not getattr(kind, "asdecimal", False):
-        return None
-    given = (getattr(kind, name, None) for name in ("decimal_return_scale", "scale"))
-    return next((places for places in given if places is not None), 10)
-
-
 def _read(kind: sa.TypeDecorator[Any], stored: object) -> object:
     if type(kind).column_expression is not sa.TypeDecorator.column_expression:
         return math.nan  # only the database could say
     convert = kind.result_processor(DefaultDialect(), None)
     return convert(stored) if convert else stored
-
-
-class _Condition(FunctionElement[bool]):
-    name = "covered"
-    type = sa.Boolean()
-    inherit_cache = False  # the SQL depends on the filter, so no other filter may use it again
-
-    def __init__(self, source: FilterNode | Where, columns: _Columns) -> None:
-        super().__init__(*columns.values())  # as arguments, the ORM adapts them to its aliases
-        self.source = source
-        self.names = tuple(columns)
-
-    def self_group(self, against: Any = None) -> "_Condition":
-        return self  # otherwise SQLite and MySQL get "(…) = 1", for which they use no index
-
-
-class _Query:
-    def __init__(self, element: _Condition, compiler: SQLCompiler, options: dict[str, Any]) -> None:
-        self._columns = dict(zip(element.names, element.clauses, strict=True))
-        self._compiler = compiler
-        self._options = options
-
-    def storage(self, column: FilterColumn) -> Storage:
-        kind, dialect = self._columns[column.name].type, self._compiler.dialect
-        try:
-            sql_type = kind.compile(dialect).lower()
-        except CompileError:  # it is untyped, or lacks a length that only CREATE TABLE needs
-            sql_type = ""
-        if column.type != "UUID":
-            return Storage(sql_type, places=_places(kind))
-        sample = Storage.SAMPLE if getattr(kind, "as_uuid", True) else str(Storage.SAMPLE)
-        convert = kind.dialect_impl(dialect).bind_processor(dialect)
-        return Storage.of_uuid(column.name, sql_type, convert(sample) if convert else sample)
-
-    def column(self, name: str) -> str:
-        return self._compiler.process(self._columns[name], **self._options)
-
-    def bind(self, argument: object) -> str:
-        if isinstance(argument, tuple):  # one expanding parameter compiles much faster than thousands
-            items = sa.bindparam(None, argument, sa.literal(argument[0]).type, expanding=True)
-            return self._compiler.process(items, **self._options).removeprefix("(").removesuffix(")")
-        return self._compiler.process(sa.literal(argument), **self._options)
-
-
-@compiles(_Condition)
-def _compile(element: _Condition, compiler: SQLCompiler, **options: Any) -> str:
-    # str() of a statement has a dialect of its own, which never reaches a database.
-    database = "postgresql" if compiler.dialect.name == "default" else compiler.dialect.name
-    return render(element.source, database, _Query(element, compiler, options))
