@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from typing import Any
 
 from rest_framework.status import is_success
@@ -42,6 +43,37 @@ def before_success(view: Any, check: Callable[[], None]) -> None:
         return finalized
 
     view.finalize_response = finalize_response
+
+
+def reuse_row(view: Any, row: object, last_permission: type) -> None:
+    """Give a row to REST framework's own `retrieve`, if nothing can have changed what it would load.
+
+    An application's handler, `initial`, throttle or later permission class could narrow the queryset.
+    """
+    from rest_framework.generics import RetrieveAPIView as Plain  # it needs Django's settings
+
+    handler = getattr(getattr(view, view.request.method.lower(), None), "__func__", None)
+    if handler not in _plain_handlers() or "get_object" in vars(view):
+        return
+    if view.throttle_classes or list(view.permission_classes)[-1:] != [last_permission]:
+        return
+    for name in ("retrieve", "initial", "check_permissions", "get_permissions", "check_throttles", "get_throttles"):
+        if getattr(getattr(view, name, None), "__func__", None) is not getattr(Plain, name):
+            return
+
+    def get_object() -> object:
+        del view.get_object  # the browsable API loads it again
+        return row
+
+    view.get_object = get_object
+
+
+@cache
+def _plain_handlers() -> set[object]:
+    from rest_framework import generics as views
+
+    kinds = (views.RetrieveAPIView, views.RetrieveUpdateAPIView, views.RetrieveDestroyAPIView)
+    return {views.RetrieveAPIView.retrieve, views.RetrieveUpdateDestroyAPIView.get, *(kind.get for kind in kinds)}
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from ._django_authorization import Authorization
 from ._django_saves import check_saves_of, checking_saves, row_from, stored_row
 from ._model_table import _mentions
 from ._rest_errors import api_error
-from ._rest_hooks import before_handler, before_success, collecting_object_checks, deny_with
+from ._rest_hooks import before_handler, before_success, collecting_object_checks, deny_with, reuse_row
 from .typed import AccessDeniedError, ResourceType
 
 __all__ = ["ViewPermissions"]
@@ -142,6 +142,8 @@ class ViewPermissions(Generic[P]):
                 # A handler might never call get_object, and an overridden one might not check the row.
                 row = _load_row(authorizer, permission, view)
                 authorizer.require(self._kind, permission, row)
+                if request.method in ("GET", "HEAD"):
+                    reuse_row(view, row, self.permission_class)
                 if request.method in ("POST", "PUT", "PATCH") and hasattr(row, "_meta"):
                     is_update = action in _STANDARD_ACTIONS
                     _Writes(self, request, type(row), is_update).watch(view)

@@ -103,6 +103,24 @@ class Detail(Protected, generics.RetrieveAPIView):
     pass
 
 
+class Narrowing(BasePermission):
+    def has_permission(self, request, view):
+        view.queryset = Issue.objects.none()
+        return True
+
+
+class NarrowedInHandler(Detail):
+    def get(self, request, **_):
+        self.queryset = Issue.objects.none()
+        return self.retrieve(request)
+
+
+class NarrowedInInitial(Detail):
+    def initial(self, request, **_):
+        super().initial(request)
+        self.queryset = Issue.objects.none()
+
+
 class OwnLookup(Protected, generics.RetrieveUpdateAPIView):
     filter_backends = (rules.filter_backend,)
 
@@ -194,6 +212,9 @@ urlpatterns = [
     path("ws/<int:ws>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>", Detail.as_view()),
+    path("narrowed/class/<int:pk>", Detail.as_view(permission_classes=[ours, Narrowing])),
+    path("narrowed/handler/<int:pk>", NarrowedInHandler.as_view()),
+    path("narrowed/initial/<int:pk>", NarrowedInInitial.as_view()),
     path("own/<int:number>", OwnLookup.as_view()),
     path("open/<int:pk>", Open.as_view()),
     path("hidden/<int:pk>", Open.as_view(permission_classes=[hidden.permission_class])),
@@ -223,6 +244,18 @@ def test_lists():
     assert [listed(1, f"/ws/{ws}/issues") for ws in (1, 2, 3)] == [[101], [103], []]
     assert [listed(user, "/ws/1/issues/editable") for user in (1, 2)] == [[], [101]]
     assert client_of(None).get("/ws/1/issues").status_code == 401
+
+
+@pytest.mark.parametrize("url", ["/issues/101", "/ws/1/issues/101", "/open/101", "/own/101"])
+def test_a_plain_retrieve_loads_its_row_once(url):
+    with patch.object(Issue, "from_db", wraps=Issue.from_db) as loaded:
+        assert client_of(1).get(url).json()["id"] == 101
+    assert loaded.call_count == 1
+
+
+@pytest.mark.parametrize("where", ["class", "handler", "initial"])
+def test_a_view_can_narrow_its_rows_after_the_check(where):
+    assert client_of(1).get(f"/narrowed/{where}/101").status_code == 404
 
 
 @pytest.mark.parametrize("ws", ["seven", "01", "*"])
