@@ -414,7 +414,7 @@ class AsyncAuthorizer:
             state = self._state
             if self._client._fixture and not state.token:
                 state.token = await self._follow_rows(self._client._fixture())
-                state.scopes = [("/", Coverage.ALL_CHANGES)]
+                state.scopes = {"/": Coverage.ALL_CHANGES}
             for path in paths:
                 if state.covers(path, needed):
                     continue

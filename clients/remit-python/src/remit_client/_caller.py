@@ -1,7 +1,5 @@
 """What an authorization adds to its authorizers: anonymous users, failing fast, and the status for each error."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
 
@@ -35,17 +33,9 @@ class Caller:
     tenant_problem: str = ""
     """Why the request has no tenant. Only lists need one."""
 
-    @contextmanager
-    def calling(self) -> Iterator[None]:
+    def calling(self) -> "_Calling":
         """Surround each method of the authorizer."""
-        previous = caller_fails_fast.set(self.fails_fast)
-        try:
-            yield
-        except RemitError as error:
-            self._mark(error, HTTPStatus.SERVICE_UNAVAILABLE)
-            raise
-        finally:
-            caller_fails_fast.reset(previous)
+        return _Calling(self)
 
     def require_subject(self) -> None:
         if self.is_anonymous and not self.admits_anonymous:
@@ -66,6 +56,21 @@ class Caller:
     def _mark(self, error: Exception, status: HTTPStatus) -> None:
         if self.is_managed:
             setattr(error, _STATUS, status)
+
+
+class _Calling:
+    """Every request enters it several times, and `contextmanager` would take three times as long."""
+
+    def __init__(self, caller: Caller) -> None:
+        self._caller = caller
+
+    def __enter__(self) -> None:
+        self._previous = caller_fails_fast.set(self._caller.fails_fast)
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        caller_fails_fast.reset(self._previous)
+        if isinstance(error, RemitError):
+            self._caller._mark(error, HTTPStatus.SERVICE_UNAVAILABLE)
 
 
 def is_translated(error: Exception) -> bool:

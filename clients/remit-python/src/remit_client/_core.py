@@ -434,7 +434,7 @@ class Core:
 
     def _freshness(self, token: str | None, consistent: bool, mapping: str | None) -> Freshness:
         freshness = self._own.freshness(token, consistent)
-        return replace(freshness, mapping=valid_fresh_mapping(mapping)) if mapping else freshness
+        return freshness._replace(mapping=valid_fresh_mapping(mapping)) if mapping else freshness
 
     def _begin_read(self, options: ReadOptions) -> tuple[Freshness, float]:
         reject_unknown(options, ReadOptions, "reads")

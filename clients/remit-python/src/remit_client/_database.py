@@ -3,15 +3,13 @@
 import re
 from collections.abc import Mapping
 from contextlib import closing
-from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 Row: TypeAlias = tuple[Any, ...]
 
 
-@dataclass(frozen=True)
-class Query:
+class Query(NamedTuple):
     """A statement with `:name` parameters."""
 
     sql: str
@@ -60,6 +58,9 @@ def _first_row(db: Any, query: Query) -> Any:
             return cursor.fetchone()
     if not hasattr(db, "scalars"):
         raise TypeError(f"cannot use a {type(db).__name__}: pass a DB-API connection, or a SQLAlchemy session")
+    if hasattr(db, "exec_driver_sql") and db.dialect.driver in ("psycopg", "psycopg2"):  # this skips the compiler
+        sql, parameters = query.positional()
+        return db.exec_driver_sql(sql, tuple(parameters)).first()
     return db.execute(_text_clause(query.sql), query.parameters).first()
 
 

@@ -19,7 +19,7 @@ class RowQuestion(Question):
 
 
 def row_questions(
-    subject: Who, permissions: Sequence[str], resource: str, parents: tuple[Link, ...], values: Values
+    subject: Who, permissions: Sequence[str], resource: str, parents: tuple[str | Link | None, ...], values: Values
 ) -> list[Question]:
     """Return a check for each permission. What they share is validated and encoded once."""
     start, end = _around_permission(subject_fields(subject, values) | parents_field(parents), resource, None)

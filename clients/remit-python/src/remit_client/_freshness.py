@@ -9,9 +9,9 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import IntEnum
-from functools import lru_cache
+from functools import cache, lru_cache
 from ipaddress import ip_address
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._database import Query
 from ._errors import UnavailableError
@@ -19,7 +19,7 @@ from ._freshness_answer import FreshnessAnswer, is_seconds, parse_freshness
 from ._links import Link, is_missing
 from ._list_filter import TableDescription
 from ._questions import Question, Subject, Who
-from ._resources import covers, parse, segments
+from ._resources import parse, segments
 from ._tokens import parse_token
 
 # NULL where the function would abort the application's transaction. The options travel in the horizon.
@@ -42,8 +42,7 @@ class Coverage(IntEnum):
     ALL_CHANGES = 2  # of all users: for token and refresh
 
 
-@dataclass(frozen=True)
-class ReadPoint:
+class ReadPoint(NamedTuple):
     """What a call sends to show that it is fresh. Only an accepted result of the freshness query supplies a mapping."""
 
     token: str | None = None
@@ -77,7 +76,7 @@ class RelayState:
 
     token: str | None = field(init=False, default=None)
     mapping: str | None = field(init=False, default=None)
-    scopes: list[tuple[str, Coverage]] = field(init=False, default_factory=list)
+    scopes: dict[str, Coverage] = field(init=False, default_factory=dict)
     """The paths for which the request has finished waiting."""
     horizon: dict[str, Any] = field(init=False, default_factory=dict)
     waited: float = field(init=False, default=0)
@@ -87,8 +86,7 @@ class RelayState:
     """By whether shadow mode has asked, whose decisions may be stale, and then by the encoded check."""
 
     def __post_init__(self) -> None:
-        if not re.fullmatch(r"[\w$-]+", self.schema):
-            raise ValueError(f"invalid schema {self.schema!r}: expected the relay's --mapping-schema")
+        _sql_for(self.schema)
         if not isinstance(self.wait, int | float) or not 0 <= self.wait < math.inf:
             raise ValueError(f"invalid wait {self.wait!r}: expected a number of seconds")
         if not isinstance(self.allow_stale, bool):
@@ -101,35 +99,40 @@ class RelayState:
             raise ValueError("max_staleness cannot be combined with allow_stale, which accepts any staleness")
 
     def covers(self, path: str, needed: Coverage) -> bool:
-        for scope, reached in self.scopes:  # noqa: SIM110 (a generator takes twice as long, for each row of a page)
-            if reached >= needed and covers(scope, path):
-                return True
-        return False
+        return self._covering(path, needed) is not None
+
+    def _covering(self, path: str, needed: Coverage) -> str | None:
+        """Return the nearest scope on or above a path that has reached a coverage."""
+        while self.scopes:
+            if self.scopes.get(path, -1) >= needed:
+                return path
+            if path == "/":
+                break
+            path = path.rpartition("/")[0] or "/"
+        return None
 
     def recover(self, error: UnavailableError, path: str, needed: Coverage) -> None:
         """Raise the error, unless a query only for new access has failed, as it does once its transaction has ended."""
-        earlier = [scope for scope, _ in self.scopes if covers(scope, path)]
+        earlier = self._covering(path, Coverage.OWN_REVOCATIONS)
         if not earlier or needed != Coverage.OWN_CHANGES or error.reason != "FRESHNESS_UNKNOWN":
             raise error
-        self.scopes.append((earlier[0], needed))
+        self.scopes[earlier] = needed
 
     def query(self, path: str, needed: Coverage) -> Query:
-        who = self.subject if isinstance(self.subject, Subject) else Subject(self.subject)
-        principal = who.principal if isinstance(who.principal, str) else "*"
+        who = self.subject
+        principal, actor = (who.principal, who.actor) if isinstance(who, Subject) else (who, None)
         path = parse(path, wildcards=True)  # the function's error would abort the application's transaction
-        options = {
-            "own": needed != Coverage.ALL_CHANGES,
-            "standby": self.allow_standby,
-            "staleness": bool(self.max_staleness),
-        }
+        tail = _options_text(needed != Coverage.ALL_CHANGES, self.allow_standby, bool(self.max_staleness))
+        if self.horizon:
+            tail = json.dumps(self.horizon | json.loads(tail))
         parameters: dict[str, object] = {
             "path": path,
-            "principal": principal,
-            "actor": who.actor or "",
+            "principal": principal if isinstance(principal, str) else "*",
+            "actor": actor or "",
             # It completes the object that the query begins. The last duplicate key wins, so the first snapshot stays.
-            "tail": json.dumps(self.horizon | options).removeprefix("{"),
+            "tail": tail.removeprefix("{"),
         }
-        return Query(_SQL.format(self.schema), parameters)
+        return Query(_sql_for(self.schema), parameters)
 
     def pause_after(self, result: str, needed: Coverage) -> float:
         """Return how long to wait before running the query again, or 0 once its path is covered."""
@@ -173,7 +176,7 @@ class RelayState:
             self.token = found.token
         self.mapping = found.mapping
         self.is_pending = self.is_pending or found.pending
-        self.scopes.append((found.scope, reached))
+        self.scopes[found.scope] = max(reached, self.scopes.get(found.scope, reached))
 
     def _exceeded_bound(self, found: FreshnessAnswer) -> str:
         if not self.max_staleness:
@@ -186,6 +189,18 @@ class RelayState:
         a, b = parse_token(sent or ""), parse_token(own)
         if a and b and not (a.includes(b) or b.includes(a) or self.allow_stale):
             raise _behind("has not repaired remit since a restore")
+
+
+@lru_cache(maxsize=16)
+def _sql_for(schema: str) -> str:
+    if not re.fullmatch(r"[\w$-]+", schema):
+        raise ValueError(f"invalid schema {schema!r}: expected the relay's --mapping-schema")
+    return _SQL.format(schema)
+
+
+@cache
+def _options_text(own: bool, standby: bool, staleness: bool) -> str:
+    return json.dumps({"own": own, "standby": standby, "staleness": staleness})
 
 
 def _behind(problem: str) -> UnavailableError:

@@ -3,15 +3,13 @@
 import json
 import math
 import sys
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._errors import UnavailableError
 from ._options import MAPPING_NAME, UNNAMED_MAPPING
 
 
-@dataclass(frozen=True)
-class FreshnessAnswer:
+class FreshnessAnswer(NamedTuple):
     token: str | None
     """None only while revoking, as before the first load."""
     scope: str

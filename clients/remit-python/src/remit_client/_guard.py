@@ -30,15 +30,18 @@ class Template:
                     f"invalid template {text!r}: a parameter must be a whole segment, {{id}} or {{path...}}"
                 )
         self._text = text
+        self._matches = list(map(_PARAMETER.fullmatch, self._segments))
 
     def fill(self, parameters: Mapping[str, object]) -> str:
         parts = []
-        for segment in self._segments:
-            match = _PARAMETER.fullmatch(segment)
+        for segment, match in zip(self._segments, self._matches, strict=True):
             if not match:
                 parts.append("/" + segment)
                 continue
             text = self._text_of(match[1], parameters)
+            if text.isascii() and text.isalnum():  # as most IDs are, which need no escaping
+                parts.append("/" + text)
+                continue
             if "/" in text and not match[2]:  # the application may take it for a path
                 raise invalid_resource(text, "SLASH_IN_SEGMENT", f"{segment} must be one segment, but contains a slash")
             parts.append(resource(*text.split("/")))

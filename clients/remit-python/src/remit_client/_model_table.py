@@ -112,9 +112,14 @@ class TypedTable(TableDescription):
             kind = type(allowed).__name__
             raise TypeError(f"invalid filter of type {kind}: expected the result of list_filter, awaited if async")
         # Most tables have an id, so the filter of another table would run, and select the wrong rows.
-        if table_fields(allowed.table) != table_fields(self):
+        if _templates_of(allowed.table) != _templates_of(self) and table_fields(allowed.table) != table_fields(self):
             raise ValueError(f"the filter is for {allowed.table!r}, not {self!r}: pass this table to list_filter")
         return allowed.tree
+
+
+def _templates_of(table: TableDescription) -> tuple[object, ...]:
+    """Return what is quicker to compare than the request's fields, but can differ although those are equal."""
+    return table.resource, table.parents, table.values
 
 
 def _ends_of(table: TableDescription) -> Iterator[list[str]]:

@@ -6,7 +6,8 @@ import struct
 import threading
 import zlib
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
+from typing import NamedTuple
 from urllib.parse import quote
 
 from ._process import PerProcess
@@ -14,7 +15,8 @@ from ._questions import Json
 
 _VERSION = 1
 _CONTENT = struct.Struct(">B16s16sQ")
-_TEXT = re.compile("[A-Za-z0-9_-]{60}")
+_LENGTH = 60
+_TEXT = re.compile("[A-Za-z0-9_-]+")
 
 
 @dataclass(frozen=True)
@@ -24,6 +26,10 @@ class Token:
     revision: int
 
     def __str__(self) -> str:
+        return self._text
+
+    @cached_property
+    def _text(self) -> str:
         content = _CONTENT.pack(_VERSION, self.cluster, self.epoch, self.revision)
         return base64.urlsafe_b64encode(content + zlib.crc32(content).to_bytes(4, "big")).decode()
 
@@ -33,17 +39,18 @@ class Token:
 
 
 def parse_token(text: str) -> Token | None:
-    return _decode(text) if _TEXT.fullmatch(text) else None
+    return _decode(text) if len(text) == _LENGTH else None
 
 
 @lru_cache(maxsize=64)
 def _decode(text: str) -> Token | None:
+    if not _TEXT.fullmatch(text):
+        return None
     token = Token(*_CONTENT.unpack_from(base64.urlsafe_b64decode(text))[1:])
     return token if str(token) == text else None  # which compares the version and the checksum
 
 
-@dataclass(frozen=True)
-class Freshness:
+class Freshness(NamedTuple):
     """What a question is sent with: nothing, a token, or the wish for a fully consistent answer."""
 
     token: Token | str | None = None  # a text is one that cannot be read, for the node to judge

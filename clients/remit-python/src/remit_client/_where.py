@@ -6,7 +6,7 @@ from functools import cached_property
 
 from ._errors import InvalidArgumentError
 from ._questions import as_names
-from ._resources import WILDCARD, ancestors, covers, nearest_closed, parse
+from ._resources import WILDCARD, ancestors, covers, nearest_closed, parse, segments
 
 
 @dataclass(frozen=True, init=False)
@@ -33,7 +33,11 @@ class Where:
         except InvalidArgumentError:
             return False
         matching = [above for above in (*ancestors(uri), "/") if above in self._plain]
-        matching += [pattern for pattern in self._with_wildcards if covers(pattern, uri)]
+        names = segments(uri)
+        for shape in self._shapes:
+            pattern = "/" + "/".join(WILDCARD if is_wild else name for is_wild, name in zip(shape, names, strict=False))
+            if pattern in self._with_wildcards:
+                matching.append(pattern)
         closed = nearest_closed(uri, self.closed)
         return any(covers(closed, pattern) for pattern in matching)
 
@@ -44,3 +48,8 @@ class Where:
     @cached_property
     def _with_wildcards(self) -> frozenset[str]:
         return frozenset(pattern for pattern in self.resources if WILDCARD in pattern)
+
+    @cached_property
+    def _shapes(self) -> set[tuple[bool, ...]]:
+        """Which segments are wildcards. A resource can match only one pattern of each shape."""
+        return {tuple(name == WILDCARD for name in segments(pattern)) for pattern in self._with_wildcards}

@@ -515,6 +515,8 @@ class ResourceType(Generic[R, P, V]):
         permission = self._declared(permission)
         uri, parents, texts = self._bind(row, values)
         links = (*parents, *as_parents(extra_parents))
+        if expected is None:
+            return row_questions(subject, [permission], uri, links, texts)[0]
         return RowQuestion(subject, permission, uri, parents=links, values=texts, expected=expected)
 
     def _bind(self, row: R, values: V | None) -> tuple[str, list[Link], dict[str, str | None]]:

@@ -1,7 +1,7 @@
 """Renders list filters and path lists as SQL, for any ORM. It follows the Go package index/sqlfilter."""
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Protocol
 
 from .._list_filter import FilterColumn, FilterNode
@@ -18,6 +18,7 @@ __all__ = ["PATH", "Storage", "render", "walk"]
 PATH = "path"
 """The name of the column for a `Where`."""
 
+_MARK = re.compile(r"\{(c?)(\d+)\}")
 _DIALECTS: dict[str, Callable[[int], Dialect]] = {
     "postgresql": PostgreSQL,
     "mysql": MySQL,
@@ -38,10 +39,11 @@ class Query(Protocol):
         """Return a placeholder. For a tuple, return one for each item, separated by commas."""
 
 
-def walk(tree: FilterNode) -> Iterator[FilterNode]:
-    yield tree
-    for operand in tree.operands:
-        yield from walk(operand)
+def walk(tree: FilterNode) -> list[FilterNode]:
+    nodes = [tree]
+    for node in nodes:
+        nodes += node.operands
+    return nodes
 
 
 def render(source: FilterNode | Where, database: str, query: Query) -> str:
@@ -54,17 +56,18 @@ def render(source: FilterNode | Where, database: str, query: Query) -> str:
     if isinstance(source, Where):
         used, size = [FilterColumn(PATH, "TEXT")], len(source.resources) + len(source.closed)
     else:
-        used = list({column for node in walk(source) for column in node.columns})
-        size = sum(len(node.values) for node in walk(source))
+        nodes = walk(source)
+        used = list({column for node in nodes for column in node.columns})
+        size = sum(len(node.values) for node in nodes)
     dialect = _DIALECTS[database](size)
     columns = {column: Column(f"{{c{i}}}", column.type, query.storage(column)) for i, column in enumerate(used)}
     if isinstance(source, Where):
         text = covered(dialect, columns[used[0]], source)
     else:
         text = expression(dialect, columns, source)
-
-    def fill(mark: re.Match[str]) -> str:
-        place = int(mark[2])
-        return f"({query.column(used[place].name)})" if mark[1] else query.bind(dialect.arguments[place])
-
-    return re.sub(r"\{(c?)(\d+)\}", fill, f"({all_of(text, dialect.hint)})")
+    parts = _MARK.split(f"({all_of(text, dialect.hint)})")
+    for i in range(1, len(parts), 3):
+        is_column, place = parts[i], int(parts[i + 1])
+        parts[i] = f"({query.column(used[place].name)})" if is_column else query.bind(dialect.arguments[place])
+        parts[i + 1] = ""
+    return "".join(parts)

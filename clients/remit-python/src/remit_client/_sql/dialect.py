@@ -4,7 +4,7 @@ import json
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 from uuid import UUID
 
 from .._list_filter import ColumnType
@@ -38,8 +38,7 @@ class Storage:
         return cls(sql_type, sample == cls.SAMPLE.hex)
 
 
-@dataclass(frozen=True)
-class Column:
+class Column(NamedTuple):
     sql: str
     type: ColumnType = "TEXT"
     storage: Storage = Storage("")
