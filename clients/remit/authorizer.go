@@ -34,7 +34,7 @@ type Authorizer struct {
 // authorizerState is what Refresh forgets.
 type authorizerState struct {
 	token     string
-	scopes    []coveredScope
+	scopes    coveredScopes
 	rows      string // with a fixture, instead of the two above
 	mapping   string // of the last accepted result
 	failure   error  // of Prepare, for the tenant

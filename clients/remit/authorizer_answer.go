@@ -26,8 +26,8 @@ const unbounded = math.MaxFloat64
 
 // parseFreshness accepts only an explicit answer. The function of mapping format 1 returns NULLs if its tables are empty.
 func parseFreshness(result string) (freshnessAnswer, error) {
-	var row map[string]any
-	if err := json.Unmarshal([]byte(result), &row); err != nil || row == nil {
+	row := decodeObject(result)
+	if row == nil {
 		return freshnessAnswer{}, invalidFreshness("row", result)
 	}
 	revoking, hasRevoking := row["revoking"].(bool)
@@ -54,9 +54,7 @@ func parseFreshness(result string) (freshnessAnswer, error) {
 		return freshnessAnswer{}, invalidFreshness("token", result)
 	}
 	f := freshnessAnswer{token: token, scope: scope, pending: pending, revoking: revoking, recent: recent, staleSeconds: unbounded}
-	if err := json.Unmarshal([]byte(horizon), &f.horizon); err != nil {
-		f.horizon = nil // so the next query takes a later snapshot, which covers more
-	}
+	f.horizon = decodeObject(horizon) // after a malformed one, the next query takes a later snapshot, which covers more
 	_, isPartial := f.horizon["partial"]
 	f.coversAllUsers = f.horizon != nil && !isPartial
 	delete(f.horizon, "partial")
@@ -74,6 +72,16 @@ func parseFreshness(result string) (freshnessAnswer, error) {
 		f.staleSeconds = seconds
 	}
 	return f, nil
+}
+
+// decodeObject returns nil unless a text is a JSON object. Decoding into a map, unlike into any, would use reflection.
+func decodeObject(text string) map[string]any {
+	var value any
+	if err := json.Unmarshal([]byte(text), &value); err != nil {
+		return nil
+	}
+	object, _ := value.(map[string]any)
+	return object
 }
 
 func invalidFreshness(part, result string) *Error {

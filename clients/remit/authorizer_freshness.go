@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"regexp"
-	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +33,8 @@ const (
 const freshnessSQL = `SELECT CASE WHEN current_setting('transaction_isolation') = 'read committed' THEN
 	row_to_json("%s".freshness($1, $2, $3, '{"snapshot":"' || pg_current_snapshot()::text || '",' || $4))::text END`
 
+var defaultFreshnessSQL = fmt.Sprintf(freshnessSQL, "remit_sync")
+
 const (
 	defaultWait = 2 * time.Second
 	// briefWait lets a healthy relay deliver before MaxStaleness applies.
@@ -52,14 +54,22 @@ const (
 	allChanges                     // of all users: for Token and Refresh
 )
 
-// A coveredScope is a path for which the request has finished waiting.
-type coveredScope struct {
-	path     string
-	coverage coverage
+// coveredScopes has the paths for which the request has finished waiting.
+type coveredScopes map[string]coverage
+
+// covering returns the nearest scope on or above a path that has reached a coverage.
+func (s coveredScopes) covering(path string, needed coverage) (scope string, isFound bool) {
+	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '/') {
+		if s.hasReached(path[:end], needed) {
+			return path[:end], true
+		}
+	}
+	return "/", s.hasReached("/", needed)
 }
 
-func (s coveredScope) covers(path string, needed coverage) bool {
-	return s.coverage >= needed && (s.path == "/" || strings.HasPrefix(path+"/", s.path+"/"))
+func (s coveredScopes) hasReached(scope string, needed coverage) bool {
+	reached, isKnown := s[scope]
+	return isKnown && reached >= needed
 }
 
 // A readPoint is the state that a call must see.
@@ -96,9 +106,7 @@ func (a *Authorizer) prepareAllTenants(ctx context.Context) error {
 	if err := a.rejection(ctx); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, a.client.timeout)
-	defer cancel()
-	f, err := a.query(limited, "/", ownRevocations)
+	f, err := a.query(ctx, "/", ownRevocations, a.client.timeout)
 	if err != nil || f.revoking {
 		return err
 	}
@@ -147,11 +155,11 @@ func (a *Authorizer) cover(ctx context.Context, paths []string, needed coverage)
 		return nil
 	}
 	for _, path := range paths {
-		if slices.ContainsFunc(a.scopes, func(scope coveredScope) bool { return scope.covers(path, needed) }) {
+		if _, isCovered := a.scopes.covering(path, needed); isCovered {
 			continue
 		}
-		tenant := coveredScope{a.config.Tenant, allChanges}
-		if a.failure != nil && tenant.covers(path, needed) { // another query could wait for a connection while it holds one
+		isInTenant := a.config.Tenant == "/" || strings.HasPrefix(path+"/", a.config.Tenant+"/")
+		if a.failure != nil && isInTenant { // another query could wait for a connection while it holds one
 			return a.failure
 		}
 		if _, err := index.ParsePattern(path); err != nil { // which would abort the application's transaction
@@ -194,20 +202,19 @@ func (a *Authorizer) extend(ctx context.Context, path string, needed coverage) e
 	if needed != ownChanges || Reason(err) != FreshnessUnknown || ctx.Err() != nil {
 		return err
 	}
-	earlier := slices.IndexFunc(a.scopes, func(scope coveredScope) bool { return scope.covers(path, ownRevocations) })
-	if earlier < 0 {
+	earlier, isCovered := a.scopes.covering(path, ownRevocations)
+	if !isCovered {
 		return err
 	}
-	a.scopes[earlier].coverage = ownChanges
+	a.scopes[earlier] = ownChanges
 	return nil
 }
 
 func (a *Authorizer) await(ctx context.Context, path string, needed coverage) error {
-	ctx, cancel := context.WithTimeout(ctx, max(a.config.Wait, 0)+a.client.timeout)
-	defer cancel()
+	deadline := time.Now().Add(max(a.config.Wait, 0) + a.client.timeout)
 	for pause := firstPoll; ; pause = min(2*pause, maxPoll) {
 		began := time.Now()
-		f, err := a.query(ctx, path, needed)
+		f, err := a.query(ctx, path, needed, deadline.Sub(began))
 		if err != nil {
 			return err
 		}
@@ -259,7 +266,10 @@ func (a *Authorizer) conclude(ctx context.Context, f freshnessAnswer, reached co
 		a.token = f.token
 	}
 	a.mapping = f.mapping
-	a.scopes = append(a.scopes, coveredScope{f.scope, reached})
+	if a.scopes == nil {
+		a.scopes = coveredScopes{}
+	}
+	a.scopes[f.scope] = max(a.scopes[f.scope], reached)
 	a.isPending = a.isPending || f.pending
 	return nil
 }
@@ -282,16 +292,19 @@ func (c *Client) warnOfStaleness(ctx context.Context, scope string, age time.Dur
 	}
 }
 
-func (a *Authorizer) query(ctx context.Context, path string, needed coverage) (freshnessAnswer, error) {
-	query := fmt.Sprintf(freshnessSQL, strings.ReplaceAll(cmp.Or(a.config.Schema, "remit_sync"), `"`, `""`))
+func (a *Authorizer) query(ctx context.Context, path string, needed coverage, timeout time.Duration) (freshnessAnswer, error) {
+	query := defaultFreshnessSQL
+	if a.config.Schema != "" {
+		query = fmt.Sprintf(freshnessSQL, strings.ReplaceAll(a.config.Schema, `"`, `""`))
+	}
 	principal := cmp.Or(a.who.Principal, "*")
 	db := a.databaseFor(ctx)
 	isPool := db.begin != nil
 	if a.isOfAuthorization && isPool { // requests that hold all of its connections could be waiting for each other
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(a.config.Wait, minPoolWait))
-		defer cancel()
+		timeout = min(timeout, max(a.config.Wait, minPoolWait))
 	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	result, err := db.readCommitted(ctx, a.config.AllowStandby, query, path, principal, a.who.Actor, a.horizonTail(needed))
 	if err != nil {
 		message := fmt.Sprintf("cannot ask the database whether the relay has caught up: %v (%s)", err, a.config.adviceFor(err))
@@ -302,11 +315,15 @@ func (a *Authorizer) query(ctx context.Context, path string, needed coverage) (f
 
 // horizonTail completes the JSON object that the query begins. The last duplicate key wins, so the request's first snapshot stays.
 func (a *Authorizer) horizonTail(needed coverage) string {
-	members := map[string]any{}
-	maps.Copy(members, a.horizon)
-	members["own"] = needed != allChanges
+	isOwn, isBounded := needed != allChanges, a.config.MaxStaleness > 0
+	if len(a.horizon) == 0 { // as in most requests, which make only one query
+		return `"own":` + strconv.FormatBool(isOwn) + `,"staleness":` + strconv.FormatBool(isBounded) +
+			`,"standby":` + strconv.FormatBool(a.config.AllowStandby) + "}"
+	}
+	members := maps.Clone(a.horizon)
+	members["own"] = isOwn
 	members["standby"] = a.config.AllowStandby
-	members["staleness"] = a.config.MaxStaleness > 0
+	members["staleness"] = isBounded
 	object, _ := json.Marshal(members) // it cannot fail for decoded JSON
 	return strings.TrimPrefix(string(object), "{")
 }
@@ -329,6 +346,9 @@ func relayBehind(problem string) *Error {
 
 // scopeOf returns the part of a list's path that the parents of all its rows share.
 func (t Table) scopeOf(below string) string {
+	if len(t.Parents) == 0 && len(t.Links) == 0 {
+		return cmp.Or(below, "/")
+	}
 	withoutKinds := func(template string) []string { return strings.Split(columnKind.ReplaceAllString(template, "}"), "/") }
 	own, scope := withoutKinds(t.Resource), strings.Split(below, "/")
 	for _, link := range t.links() {

@@ -275,3 +275,25 @@ func TestAuthorizerKeepsOnlyItsFirstSnapshot(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestCoveredScopes(t *testing.T) {
+	scopes := coveredScopes{"/ws/1": ownChanges, "/": ownRevocations}
+	for _, c := range []struct {
+		path   string
+		needed coverage
+		want   string
+	}{
+		{"/ws/1", ownChanges, "/ws/1"},
+		{"/ws/1/issue/7", ownRevocations, "/ws/1"},
+		{"/ws/1/issue/7", allChanges, ""},
+		{"/ws/10", ownChanges, ""},
+		{"/ws/10", ownRevocations, "/"},
+		{"/ws", ownChanges, ""},
+		{"/", ownRevocations, "/"},
+	} {
+		scope, isFound := scopes.covering(c.path, c.needed)
+		if isFound != (c.want != "") || isFound && scope != c.want {
+			t.Errorf("%+v: got %q, %t", c, scope, isFound)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
@@ -40,8 +41,15 @@ func parseType(name string, table Table) (t *fsm.ResourceType, failure *Error) {
 func rowTexts(columns map[string]any) fsm.Row {
 	row := fsm.Row{}
 	for name, column := range columns {
-		if value := reflect.Indirect(reflect.ValueOf(column)); value.IsValid() {
-			row[name] = fmt.Sprint(value.Interface())
+		switch plain := column.(type) {
+		case string:
+			row[name] = plain
+		case int64:
+			row[name] = strconv.FormatInt(plain, 10)
+		default:
+			if value := reflect.Indirect(reflect.ValueOf(column)); value.IsValid() {
+				row[name] = fmt.Sprint(value.Interface())
+			}
 		}
 	}
 	return row

@@ -31,7 +31,7 @@ func Resource(names ...string) string {
 //	rows, err := db.QueryContext(ctx, "SELECT title FROM documents WHERE "+where, args...)
 type List struct{ sqlfilter.List }
 
-// Covers reports whether the subject has the permission on a resource.
+// Covers reports whether the subject has the permission on a resource. It reads the whole list, so for many resources, use [List.Matcher].
 func (l List) Covers(resource string) bool {
 	uri, err := index.ParseURI(resource)
 	if err != nil {

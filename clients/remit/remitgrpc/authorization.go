@@ -3,6 +3,7 @@ package remitgrpc
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -203,6 +204,7 @@ func (c *call) admit(ctx context.Context, request any) error {
 	if rule.isPublic {
 		return nil
 	}
+	growStack()
 	r := c.request(ctx)
 	if err := r.RequireCaller(rule.options); err != nil {
 		return c.translate(ctx, err)
@@ -222,6 +224,15 @@ func (c *call) admit(ctx context.Context, request any) error {
 	}
 	r.Authorizer.Prepare(ctx)
 	return nil
+}
+
+// growStack makes room for the query and the call while there are few frames to copy. gRPC starts a goroutine for each call,
+// whose stack would otherwise double several times from deep inside them.
+//
+//go:noinline
+func growStack() {
+	var room [10 << 10]byte
+	runtime.KeepAlive(&room)
 }
 
 // translate leaves the handler's other errors as they are.

@@ -80,8 +80,10 @@ func field(request any, path string) (string, error) {
 			}
 		}
 	}
-	switch value.(type) {
-	case string, int32, int64, uint32, uint64:
+	switch value := value.(type) {
+	case string:
+		return value, nil
+	case int32, int64, uint32, uint64:
 		return fmt.Sprint(value), nil
 	}
 	return "", fmt.Errorf("%T has no string or integer field %s", request, path)

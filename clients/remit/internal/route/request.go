@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 
@@ -16,12 +17,20 @@ import (
 // ErrNoParameter says that a route or message has no parameter of some name.
 var ErrNoParameter = errors.New("no such parameter")
 
+// tenantTemplates has each [Template] by its text, which is a field of an authorization, and needed several times in a request.
+var tenantTemplates sync.Map
+
 // Tenant fills a template for tenants. The result is empty if there is no template, or if the route lacks its parameters.
 func Tenant(template string, value func(parameter string) (string, error)) (string, error) {
 	if template == "" {
 		return "", nil
 	}
-	tenant, err := Parse(template).Fill(value)
+	parsed, isParsed := tenantTemplates.Load(template)
+	if !isParsed {
+		parsed = Parse(template)
+		tenantTemplates.Store(template, parsed)
+	}
+	tenant, err := parsed.(Template).Fill(value)
 	if errors.Is(err, ErrNoParameter) {
 		return "", nil
 	}
