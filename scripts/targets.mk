@@ -287,6 +287,9 @@ clients/backstage/node_modules/.installed: clients/backstage/package-lock.json
 measure: build bin/etcd bin/remit-$(PREVIOUS) ## benchmark clusters against etcd and the last release (MEASURE="-only large,hang")
 	$(GO) run ./scripts/benchmarks -against bin/remit-$(PREVIOUS) $(MEASURE)
 
+measure-routes: build ## compare the CPU time of the Go and Java SDKs' routes with hand-written ones (needs Linux, PostgreSQL, a JDK and Maven; APPS=^go-)
+	REMIT_MEASURE_FRAMEWORKS='$(or $(APPS),^(go|java)-)' $(GO) test -vet=off -count=1 -v -timeout 30m -run TestRouteCPU ./scripts/tests/frameworks
+
 bin/etcd: scripts/tools/etcd/go.sum
 	$(GO) -C scripts/tools/etcd build -o $(CURDIR)/$@ go.etcd.io/etcd/server/v3
 

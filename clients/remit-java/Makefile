@@ -27,6 +27,7 @@ test-databases: install
 
 bench: install
 	tests/run io.remit.tests.Benchmark
+	tests/run io.remit.tests.GrowthBenchmark
 
 # A Maven repository, with sources and Javadoc.
 package:

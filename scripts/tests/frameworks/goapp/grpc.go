@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"log"
 	"net"
@@ -28,6 +29,7 @@ type pageRequest = errdetails.ResourceInfo
 type grpcServer struct {
 	pool          *pgxpool.Pool
 	authorization *remitgrpc.Authorization
+	byHand        byHand
 }
 
 func grpcApplication(client *remit.Client) (http.Handler, error) {
@@ -52,22 +54,30 @@ func grpcApplication(client *remit.Client) (http.Handler, error) {
 			"/Pages/Public":  guard.AllowAnonymous(),
 			"/Pages/Show":    remitgrpc.InHandler(),
 			"/Pages/List":    remitgrpc.InHandler(),
+			"/Pages/Checked": remitgrpc.InHandler(),
 			"/Pages/Job":     remitgrpc.Public(),
 			"/Pages/Health":  remitgrpc.Public(),
 		},
 	}
-	s := grpcServer{pool: pool, authorization: z}
+	hand, err := newByHand(func(ctx context.Context, query string, args ...any) scanner {
+		return pool.QueryRow(ctx, query, args...)
+	})
+	if err != nil {
+		return nil, err
+	}
+	s := grpcServer{pool: pool, authorization: z, byHand: hand}
 	empty := func(context.Context, *pageRequest) (string, error) { return "", nil }
 	server := grpc.NewServer(z.ServerOptions()...)
 	server.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "Pages",
 		Methods: []grpc.MethodDesc{
 			unary("Guarded", s.show), unary("Show", s.showInTransaction), unary("Public", empty), unary("Job", s.job), unary("Health", s.health),
+			unary("Checked", s.show), unintercepted("ShowByHand", s.showByHand), unintercepted("ListByHand", s.listByHand),
 		},
 		Streams: []grpc.StreamDesc{streaming("Hidden", empty), streaming("List", s.list)},
 	}, nil)
 
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", cmp.Or(os.Getenv("GRPC_ADDRESS"), "127.0.0.1:0"))
 	if err != nil {
 		return nil, err
 	}
@@ -98,6 +108,19 @@ func unary(name string, m method) grpc.MethodDesc {
 		}
 		return intercept(ctx, request, &grpc.UnaryServerInfo{FullMethod: "/Pages/" + name}, handle)
 	}}
+}
+
+// unintercepted bypasses the authorization, so that the benchmark's baseline pays nothing for it.
+func unintercepted(name string, m method) grpc.MethodDesc {
+	handle := func(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+		request := new(pageRequest)
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		body, err := m(ctx, request)
+		return wrapperspb.String(body), err
+	}
+	return grpc.MethodDesc{MethodName: name, Handler: handle}
 }
 
 func streaming(name string, m method) grpc.StreamDesc {
@@ -159,6 +182,18 @@ func (s grpcServer) job(ctx context.Context, r *pageRequest) (string, error) {
 	a := s.authorization.Job(subjectOf(header(ctx, "job-user")), remit.Resource("ws", r.Owner))
 	isAllowed, err := pages.For(a).Check(ctx, types.PageRead, p)
 	return strconv.FormatBool(isAllowed), err
+}
+
+func (s grpcServer) showByHand(ctx context.Context, r *pageRequest) (string, error) {
+	p, err := s.load(ctx, r)
+	if err != nil {
+		return "", err
+	}
+	return "", s.byHand.require(ctx, header(ctx, "user"), p)
+}
+
+func (s grpcServer) listByHand(ctx context.Context, r *pageRequest) (string, error) {
+	return s.byHand.list(ctx, header(ctx, "user"), r.Owner)
 }
 
 func (s grpcServer) health(ctx context.Context, _ *pageRequest) (string, error) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"database/sql"
 	"encoding/json"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 type httpServer struct {
 	db            *sql.DB
 	authorization *remithttp.Authorization
+	byHand        byHand
 }
 
 func httpApplication(client *remit.Client) (http.Handler, error) {
@@ -33,7 +35,13 @@ func httpApplication(client *remit.Client) (http.Handler, error) {
 		Subject:  func(r *http.Request) (remit.Subject, error) { return subjectOf(r.Header.Get("X-User")), nil },
 		Tenant:   "/ws/{ws}",
 	}
-	s := httpServer{db: db, authorization: z}
+	hand, err := newByHand(func(ctx context.Context, query string, args ...any) scanner {
+		return db.QueryRowContext(ctx, query, args...)
+	})
+	if err != nil {
+		return nil, err
+	}
+	s := httpServer{db: db, authorization: z, byHand: hand}
 	const resource = "/ws/{ws}/page/{id}"
 	empty := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 
@@ -44,6 +52,9 @@ func httpApplication(client *remit.Client) (http.Handler, error) {
 	mux.Handle("GET /ws/{ws}/pages/{id}", z.Handle(s.showInTransaction))
 	mux.Handle("GET /ws/{ws}/pages", z.Handle(s.list))
 	mux.Handle("GET /jobs/{user}/{ws}/{id}", z.Handle(s.job, remithttp.AllowAnonymous()))
+	mux.Handle("GET /ws/{ws}/checked/{id}", z.Handle(s.show))
+	mux.HandleFunc("GET /ws/{ws}/by-hand/{id}", s.showByHand)
+	mux.HandleFunc("GET /ws/{ws}/by-hand", s.listByHand)
 	mux.HandleFunc("GET /health", s.health)
 	return mux, nil
 }
@@ -105,6 +116,26 @@ func (s httpServer) job(w http.ResponseWriter, r *http.Request, _ *remit.Authori
 		return err
 	}
 	return json.NewEncoder(w).Encode(isAllowed)
+}
+
+func (s httpServer) showByHand(w http.ResponseWriter, r *http.Request) {
+	p, err := s.load(r)
+	if err == nil {
+		err = s.byHand.require(r.Context(), r.Header.Get("X-User"), p)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	}
+}
+
+func (s httpServer) listByHand(w http.ResponseWriter, r *http.Request) {
+	ids, err := s.byHand.list(r.Context(), r.Header.Get("X-User"), r.PathValue("ws"))
+	if err == nil {
+		err = json.NewEncoder(w).Encode(json.RawMessage(ids))
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	}
 }
 
 func (s httpServer) health(w http.ResponseWriter, r *http.Request) {

@@ -12,9 +12,10 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -52,18 +53,12 @@ final class Freshness {
     ALL_CHANGES
   }
 
-  /** A path for which the request has finished waiting. */
-  private record CoveredScope(String scope, Coverage reached) {
-    boolean covers(String path, Coverage needed) {
-      return reached.compareTo(needed) >= 0 && (scope.equals("/") || (path + "/").startsWith(scope + "/"));
-    }
-  }
-
   private final Options options;
   private final Remit remit;
   /** Unlike a monitor, it does not pin a virtual thread while that waits. */
   private final ReentrantLock lock = new ReentrantLock();
-  private final List<CoveredScope> scopes = new ArrayList<>();
+  /** The paths for which the request has finished waiting. */
+  private final Map<String, Coverage> scopes = new HashMap<>();
   private String token = "";
   private JsonObject horizon = new JsonObject();
   private Duration waited = Duration.ZERO;
@@ -137,7 +132,7 @@ final class Freshness {
     lock.lock();
     try {
       for (String path : paths) {
-        if (scopes.stream().noneMatch(scope -> scope.covers(path, needed))) {
+        if (covering(path, needed) == null) {
           String valid = Names.requirePath(path, true); // the function's error would abort the application's transaction
           if (needed != Coverage.ALL_CHANGES) { // a token or a refresh makes no call
             remit.transport.outage.throwIfRejecting(); // before it takes a connection
@@ -151,17 +146,33 @@ final class Freshness {
     }
   }
 
+  /** Returns the nearest scope on or above a path that has reached a coverage. */
+  private @Nullable String covering(String path, Coverage needed) {
+    for (int end = path.length(); end > 0; end = path.lastIndexOf('/', end - 1)) {
+      String scope = path.substring(0, end);
+      if (hasReached(scope, needed)) {
+        return scope;
+      }
+    }
+    return hasReached("/", needed) ? "/" : null;
+  }
+
+  private boolean hasReached(String scope, Coverage needed) {
+    Coverage reached = scopes.get(scope);
+    return reached != null && reached.compareTo(needed) >= 0;
+  }
+
   /** A query that is only for new access may fail, because the application's transaction may have ended. */
   private void extend(Database database, String path, Coverage needed) {
     try {
       FreshnessAnswer found = remit.transport.observe("Freshness", () -> await(database, path, needed));
       accept(found, needed);
     } catch (RemitException e) {
-      var earlier = scopes.stream().filter(scope -> scope.covers(path, Coverage.OWN_REVOCATIONS)).findFirst();
-      if (earlier.isEmpty() || needed != Coverage.OWN_CHANGES || !e.reason().equals("FRESHNESS_UNKNOWN") || Call.isCancelled()) {
+      String earlier = covering(path, Coverage.OWN_REVOCATIONS);
+      if (earlier == null || needed != Coverage.OWN_CHANGES || !e.reason().equals("FRESHNESS_UNKNOWN") || Call.isCancelled()) {
         throw e;
       }
-      scopes.add(new CoveredScope(earlier.get().scope(), needed));
+      scopes.put(earlier, needed);
     }
   }
 
@@ -228,7 +239,9 @@ final class Freshness {
     boolean isDenialFinal = waited.compareTo(waitLimit(found, Coverage.OWN_CHANGES)) >= 0;
     Coverage widest = found.coversAllUsers() ? Coverage.ALL_CHANGES : Coverage.OWN_CHANGES;
     Coverage reached = isDenialFinal && needed != Coverage.ALL_CHANGES ? widest : needed;
-    scopes.add(new CoveredScope(found.scope(), reached));
+    if (!hasReached(found.scope(), reached)) {
+      scopes.put(found.scope(), reached);
+    }
     if (found.pending()) {
       isPending = true;
     }

@@ -11,6 +11,7 @@ import io.remit.spring.jpa.EntityBinding;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import java.net.URI;
+import java.security.Principal;
 import java.util.List;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringApplication;
@@ -44,7 +45,9 @@ public class Pages {
     int workspaceId;
   }
 
-  interface Repository extends JpaRepository<Page, Integer>, JpaSpecificationExecutor<Page> {}
+  interface Repository extends JpaRepository<Page, Integer>, JpaSpecificationExecutor<Page> {
+    List<Page> findByWorkspaceIdOrderById(int workspaceId);
+  }
 
   @RestController
   static class Routes {
@@ -53,6 +56,7 @@ public class Pages {
     @Autowired Authorizer authz;
     @Autowired Authorizers authorizers;
     @Autowired JdbcTemplate jdbc;
+    @Autowired ByHand byHand;
 
     @GetMapping("/ws/{ws}/guarded/{id}")
     @PreAuthorize(READS_PAGE)
@@ -87,6 +91,23 @@ public class Pages {
     @GetMapping("/jobs/{user}/{ws}/{id}")
     boolean job(@PathVariable String user, @PathVariable int id) {
       return authorizers.forJob(Subject.of("user:" + user)).check(binding.onId(PAGE_READ, id));
+    }
+
+    @GetMapping("/ws/{ws}/checked/{id}")
+    void checked(@PathVariable int id) {
+      authz.require(binding.on(PAGE_READ, pages.findById(id).orElseThrow()));
+    }
+
+    @GetMapping("/ws/{ws}/by-hand/{id}")
+    void rowByHand(@PathVariable int id, Principal user) {
+      Page page = pages.findById(id).orElseThrow();
+      byHand.require(user.getName(), page.workspaceId, page.id);
+    }
+
+    @GetMapping("/ws/{ws}/by-hand")
+    List<Integer> listByHand(@PathVariable int ws, Principal user) {
+      int readable = byHand.readableWorkspace(user.getName(), ws);
+      return pages.findByWorkspaceIdOrderById(readable).stream().map(page -> page.id).toList();
     }
 
     @GetMapping("/health")

@@ -593,6 +593,16 @@ class BindingTest {
   }
 
   @Test
+  void theQueryForOneRowIsTranslatedOnce() {
+    Statistics statistics = factory.unwrap(SessionFactory.class).getStatistics();
+    assertThat(authorizers.of(TOM).check(cards.onId(CARD_EDIT, 1L))).isTrue();
+    statistics.clear();
+    assertThat(authorizers.of(TOM).check(cards.onId(CARD_EDIT, 2L))).isFalse();
+    assertThat(statistics.getQueryPlanCacheHitCount()).isPositive();
+    assertThat(statistics.getQueryPlanCacheMissCount()).isZero();
+  }
+
+  @Test
   void aCheckKeepsNoConnectionThatTheRequestDidNotHave(@Autowired HikariDataSource pool) {
     EntityManager view = factory.createEntityManager();
     TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));

@@ -3,6 +3,7 @@ package io.remit.spring.jpa;
 import jakarta.persistence.criteria.From;
 import jakarta.persistence.criteria.JoinType;
 import jakarta.persistence.criteria.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.function.BiFunction;
 import java.util.regex.Pattern;
@@ -98,8 +99,25 @@ record AttributePath(String name, ModelPart part, @Nullable AttributePath rest) 
     if (rest == null) {
       return owner.get(name);
     }
-    boolean isInOwnTable = rest.rest == null && (!(part instanceof ToOneAttributeMapping association) || isForeignKey(association, rest));
-    return isInOwnTable ? owner.get(name).get(rest.name) : rest.from(owner.join(name, JoinType.LEFT));
+    return needsJoin(rest) ? rest.from(owner.join(name, JoinType.LEFT)) : owner.get(name).get(rest.name);
+  }
+
+  /** Is {@link #from} for HQL. It adds to a query's joins. */
+  String inHql(String owner, List<String> joins) {
+    String own = owner + "." + name;
+    if (rest == null) {
+      return own;
+    }
+    if (!needsJoin(rest)) {
+      return own + "." + rest.name;
+    }
+    String alias = "j" + joins.size();
+    joins.add(" left join " + own + " " + alias);
+    return rest.inHql(alias, joins);
+  }
+
+  private boolean needsJoin(AttributePath next) {
+    return next.rest != null || (part instanceof ToOneAttributeMapping association && !isForeignKey(association, next));
   }
 
   private static boolean isForeignKey(ToOneAttributeMapping association, AttributePath target) {

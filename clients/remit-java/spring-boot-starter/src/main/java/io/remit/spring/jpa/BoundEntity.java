@@ -52,6 +52,8 @@ final class BoundEntity implements RowReference.Loader {
   private final EntityTable table;
   private final ResourceType<?> type;
   private final Map<String, BoundColumn> columns = new LinkedHashMap<>();
+  /** Null if a column is selected as it is stored, or the identifier is composite. */
+  private final @Nullable String queryForOne;
 
   BoundEntity(EntityTable table, ResourceType<?> type, Map<String, String> attributes) {
     this.table = table;
@@ -64,6 +66,8 @@ final class BoundEntity implements RowReference.Loader {
         throw new RemitException(e.code(), e.reason(), "cannot bind " + binding + ": " + e.getMessage(), e.metadata());
       }
     });
+    boolean isPlain = columns.values().stream().noneMatch(BoundColumn::isStored);
+    queryForOne = isPlain ? table.queryForOne(columns.values().stream().map(BoundColumn::path).toList()) : null;
     LoadedIdentifiers.track(table.persister());
   }
 
@@ -139,7 +143,9 @@ final class BoundEntity implements RowReference.Loader {
       }
     }
     return table.sessions().read(session -> {
-      Map<Object, List<@Nullable Object>> stored = table.select(session, ids, root -> selections(root, session));
+      Map<Object, List<@Nullable Object>> stored = queryForOne != null && ids.size() == 1
+          ? table.selectOne(session, queryForOne, ids.get(0))
+          : table.select(session, ids, root -> selections(root, session));
       var parents = new ParentValues(session, columns, givenValues);
       return rows.stream().map(row -> statesOf(row, stored, parents)).toList();
     });

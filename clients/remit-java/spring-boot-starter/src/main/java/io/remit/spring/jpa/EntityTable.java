@@ -11,6 +11,7 @@ import jakarta.persistence.criteria.Path;
 import jakarta.persistence.criteria.Root;
 import jakarta.persistence.criteria.Selection;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -22,6 +23,7 @@ import java.util.function.Function;
 import org.hibernate.Hibernate;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.metamodel.mapping.BasicEntityIdentifierMapping;
 import org.hibernate.metamodel.mapping.EntityIdentifierMapping;
 import org.hibernate.metamodel.mapping.EntityMappingType;
 import org.hibernate.metamodel.mapping.internal.ToOneAttributeMapping;
@@ -133,6 +135,27 @@ record EntityTable(Sessions sessions, EntityPersister persister) {
           query(session, key, List.of(id), columns).forEach(row -> found.put(id, valuesOf(row)));
         }
       }
+    }
+    return found;
+  }
+
+  /** Returns HQL for {@link #selectOne}, or null if the entity has no single attribute as its identifier. */
+  @Nullable String queryForOne(List<AttributePath> paths) {
+    if (paths.isEmpty() || !(persister.getIdentifierMapping() instanceof BasicEntityIdentifierMapping)) {
+      return null;
+    }
+    String id = "e." + identifierName();
+    var joins = new ArrayList<String>();
+    var selected = new StringBuilder(id);
+    paths.forEach(path -> selected.append(", ").append(path.inHql("e", joins)));
+    return "select " + selected + " from " + persister.getEntityName() + " e" + String.join("", joins) + " where " + id + " = :id";
+  }
+
+  /** Is like {@link #select}. Hibernate translates HQL only once, but a criteria query each time. */
+  Map<Object, List<@Nullable Object>> selectOne(EntityManager session, String hql, Object id) {
+    var found = new HashMap<Object, List<@Nullable Object>>();
+    for (Object[] row : session.createQuery(hql, Object[].class).setParameter("id", id).getResultList()) {
+      found.put(id, new ArrayList<@Nullable Object>(Arrays.asList(row).subList(1, row.length)));
     }
     return found;
   }
