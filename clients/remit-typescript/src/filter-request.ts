@@ -75,15 +75,13 @@ export async function filterOrCandidates<F extends Filter>(
 ): Promise<{ filter: F; isCandidates: boolean }> {
   if ('parents' in options) throw invalid('INVALID_LINK', 'parents is not an option: set it in the table description');
   const fixed = fixedColumns(options);
-  const body = {
-    ...subjectFields(subject, options.values),
-    ...tableFields(table),
-    ...format.fields,
+  // V8 is slow to add properties after a spread.
+  const body = Object.assign(subjectFields(subject, options.values), tableFields(table), format.fields, {
     permission: name(permission, 'permission'),
     below: options.below,
     fixed_columns: Object.fromEntries(fixed),
     max_values: options.maxValues === undefined ? undefined : validCap(options.maxValues),
-  };
+  });
   const answer = await session.read(listFilterPath, body, options);
   const isCandidates = answer.too_large === true;
   return { filter: format.read(answer, { isCandidates, hasFixedColumns: fixed.length > 0 }), isCandidates };

@@ -12,6 +12,7 @@ export function isMappingName(name: unknown): name is string {
 /** Returns the value of the header, or an empty string for none. */
 export function validFreshMapping(given: string | undefined): string {
   if (!given) return '';
+  if (given === unnamedMapping) return given;
   if (isString(given) && given.split(',').every((name) => name === unnamedMapping || isMappingName(name))) return given;
   const expected = `a mapping's name, "." for the mapping without one, or several of these with commas`;
   throw invalid('INVALID_SETTING', `invalid freshMapping ${quote(given)}: expected ${expected}`);

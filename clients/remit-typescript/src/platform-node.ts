@@ -93,7 +93,7 @@ function exchange(
         resolve({
           status: response.statusCode ?? 0,
           retryAfter: response.headers['retry-after'],
-          body: decoder.decode(Buffer.concat(chunks)),
+          body: decoder.decode(chunks.length === 1 ? chunks[0] : Buffer.concat(chunks)),
         }),
       );
     });

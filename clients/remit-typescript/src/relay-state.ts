@@ -29,6 +29,14 @@ const freshnessSql = (schema: string): string =>
     row_to_json("${schema.replaceAll('"', '""')}".freshness($1::text, $2::text, $3::text,
       '{"snapshot":"' || pg_current_snapshot()::text || '",' || $4::text))::text END AS result`;
 
+// Most applications have one schema. A driver would have to flatten a new string for each request.
+let latestSql = { schema: '', text: freshnessSql('') };
+
+function sqlFor(schema: string): string {
+  if (latestSql.schema !== schema) latestSql = { schema, text: freshnessSql(schema) };
+  return latestSql.text;
+}
+
 /** Which changes a request waits for. Each includes the ones before it. */
 export const Coverage = {
   /** Enough to allow a check. */
@@ -68,7 +76,7 @@ export class RelayState {
   readonly #scopes = new Map<string, Coverage>();
   #token: string | undefined;
   #mapping: string | undefined;
-  #horizon: Answer = {};
+  #horizon: Answer | undefined;
   #waitedMs = 0;
   #previous: Promise<unknown> = Promise.resolve();
 
@@ -192,13 +200,13 @@ export class RelayState {
     const principal = (who.acting ?? who).principal_id ?? '*';
     const options = { own: needed !== Coverage.allChanges, standby: allowStandby, staleness: maxStalenessMs > 0 };
     // It completes the object that the query begins. The last duplicate key wins, so the first snapshot stays.
-    const tail = JSON.stringify({ ...this.#horizon, ...options }).slice(1);
+    const tail = JSON.stringify(this.#horizon ? { ...this.#horizon, ...options } : options).slice(1);
     const values = [path, principal, who.acting?.actor_id ?? '', tail];
     // The request may hold a connection of this pool. If all requests do, none is released until one of them gives up.
     const mayDeadlock = isOwned && db.queryReadCommitted !== undefined;
     const timeoutMs = mayDeadlock ? Math.max(waitMs, minPoolTimeoutMs) : queryTimeoutMs;
     try {
-      return await within(timeoutMs, {}, () => readCommitted(db, freshnessSql(schema), values));
+      return await within(timeoutMs, {}, () => readCommitted(db, sqlFor(schema), values));
     } catch (cause) {
       throw freshnessUnknown(cause, allowStandby);
     }
@@ -264,8 +272,9 @@ const withoutKinds = (template: string) => template.replaceAll(/:\w+\}/g, '}').s
 
 /** Returns the part of a list's path that the parents of all its rows share. */
 export function scopeOf(table: TableDescription, below: string): string {
-  const [own, scope] = [withoutKinds(table.resource), below.split('/')];
   const parents = (parentsField(table.parents).parents ?? []).map((link) => withoutKinds(link.parent_uri));
+  if (parents.length === 0) return below;
+  const [own, scope] = [withoutKinds(table.resource), below.split('/')];
   const end = scope.findIndex((_, i) => parents.some((parent) => i >= parent.length || parent[i] !== own[i]));
   return end < 0 ? below : scope.slice(0, end).join('/') || '/';
 }

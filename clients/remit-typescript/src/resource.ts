@@ -3,6 +3,8 @@ import { byteLength, mayBeRounded, quote } from './text.js';
 
 const maxBytes = 2048;
 const maxSegments = 64;
+// Most paths have only printable ASCII, no asterisk, and no segment that starts with a dot.
+const plainlyValid = new RegExp(`^(?:/(?!\\.)[ -)+-.0-~]+){1,${maxSegments}}$`);
 
 /**
  * Builds a resource path with exactly one segment for each name, escaping special characters.
@@ -48,6 +50,7 @@ export function canonical(uri: string): string {
 
 /** Says why a text is no resource, or no pattern: the resource of a grant, which may have wildcards. */
 export function problemOf(uri: string, kind: 'resource' | 'pattern'): RemitError | undefined {
+  if (uri.length <= maxBytes && plainlyValid.test(uri)) return undefined;
   const wrong = (problem: string, why: string, value = '') =>
     invalid('INVALID_RESOURCE_URI', `invalid resource URI ${quote(uri)}: ${why}`, { resource: uri, problem, value });
 

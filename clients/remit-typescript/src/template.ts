@@ -14,16 +14,24 @@ export function parseTemplate(template: string): (params: unknown) => string {
   }
   valid(sample, 'resource');
 
-  return (params) =>
-    template.replaceAll(placeholder, (_, name: string, several: string | undefined) => {
-      const value = isObject(params) ? params[name] : undefined;
-      // That is a mistake of the program and not of the request, so it is no RemitError, and gets logged.
-      if (value === undefined)
-        throw new Error(`the route has no parameter ${quote(name)} for the template ${template}`);
-      if (!several) return oneSegment(value);
-      const names: unknown[] = Array.isArray(value) ? value : typeof value === 'string' ? value.split('/') : [value];
-      return (names.length > 0 ? names : ['']).map(oneSegment).join('/');
-    });
+  function textOf(params: unknown, name: string, hasSeveral: boolean): string {
+    const value = isObject(params) ? params[name] : undefined;
+    // That is a mistake of the program and not of the request, so it is no RemitError, and gets logged.
+    if (value === undefined) throw new Error(`the route has no parameter ${quote(name)} for the template ${template}`);
+    if (!hasSeveral) return oneSegment(value);
+    const names: unknown[] = Array.isArray(value) ? value : typeof value === 'string' ? value.split('/') : [value];
+    return (names.length > 0 ? names : ['']).map(oneSegment).join('/');
+  }
+
+  // After the first text, each parameter has three parts: its name, its dots, and the text that follows it.
+  const [start = '', ...parts] = template.split(placeholder);
+  return (params) => {
+    let path = start;
+    for (let i = 0; i < parts.length; i += 3) {
+      path += textOf(params, parts[i] ?? '', parts[i + 1] !== undefined) + (parts[i + 2] ?? '');
+    }
+    return path;
+  };
 }
 
 function oneSegment(value: unknown): string {

@@ -25,6 +25,8 @@ const testdata = '../../scripts/tests/frameworks/testdata';
 /** As many as the pool of an application has, so that no request times out while it waits for one. */
 const connections = 3;
 const requestsPerConnection = 50;
+/** V8 optimizes a route during its first thousands of requests, and that counts as CPU time too. */
+const warmUpRounds = 30;
 
 async function stop(child: ChildProcess): Promise<void> {
   if (child.kill()) await once(child, 'exit');
@@ -81,9 +83,9 @@ async function measure(framework: string, env: Record<string, string | undefined
       'handler and require': sampleOf('/ws/1/checked/1', page),
       'guard, handler and require': sampleOf('/ws/1/guarded/1', page),
     };
-    await compare(`${framework}: one row`, row, 8);
+    await compare(`${framework}: one row`, row, warmUpRounds);
     const list = { 'by hand': sampleOf('/ws/1/by-hand', [1, 2]), listFilter: sampleOf('/ws/1/pages', [1, 2]) };
-    await compare(`${framework}: a list`, list, 8);
+    await compare(`${framework}: a list`, list, warmUpRounds);
   } finally {
     await stop(application);
   }
