@@ -267,12 +267,16 @@ func (b *Builder) setRecord(principal string, record page) {
 // half of maxRecord. Because of this distance, a principal near the limit does not move with every
 // change.
 func (b *Builder) makeSmall(principal, prefix string) {
-	x, record := &b.index, ""
+	x := &b.index
+	var space [maxRecord]byte // this runs for each removal, and mostly finds too many grants
+	entries := space[:0]
 	for pattern, value := range x.Held(principal, "") {
-		if record = replace(record, len(record), len(record), pattern, value); len(record) > maxRecord/2 {
+		entries = appendEntry(entries, pattern, value)
+		if len(entries) > maxRecord/2 {
 			return
 		}
 	}
+	record := page(entries)
 	for off := 0; off < len(record); {
 		pattern, _, next := entryAt(record, off)
 		x.byPrincipal.remove(b.edit, prefix+pattern)
