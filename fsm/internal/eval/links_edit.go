@@ -153,7 +153,7 @@ func (b *linkBuilder) result(indexOf func(*index.Builder) index.Index) *Links {
 	return l
 }
 
-// A LinkAdder adds one link after another without copying the index each time. Each set that it returns is valid until it is given back.
+// A LinkAdder adds or removes one link after another without copying the index each time. Each set that it returns is valid until it is given back.
 type LinkAdder struct {
 	builder *linkBuilder
 	last    *Links
@@ -209,6 +209,21 @@ func (a *LinkAdder) Add(to *Links, link Link) *Links {
 	a.builder.set(link, true)
 	a.last = a.builder.result((*index.Builder).View)
 	return a.last
+}
+
+// Remove returns a set without some links.
+func (a *LinkAdder) Remove(from *Links, links []Link) *Links {
+	builder := a.builderOf(from)
+	for _, link := range links {
+		builder.set(link, false)
+	}
+	*a = LinkAdder{} // the resources in searched may no longer be parents
+	rest := builder.result((*index.Builder).View)
+	if rest != nil {
+		a.builder = builder
+		a.last = rest
+	}
+	return rest
 }
 
 func (a *LinkAdder) builderOf(l *Links) *linkBuilder {

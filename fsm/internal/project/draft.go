@@ -88,7 +88,7 @@ func (d *Draft) NoteAncestry(uri string, links int) { d.linkAdder.NoteAncestry(d
 
 // RemoveLinks removes stored links, with their expiries.
 func (d *Draft) RemoveLinks(links []Link) {
-	d.links = d.links.Change(links, nil)
+	d.links = d.linkAdder.Remove(d.links, links)
 	d.ForgetLinkExpiries(links)
 }
 
