@@ -167,17 +167,26 @@ func (c *Transaction) EncodeMsgpack(e *msgpack.Encoder) error {
 	return e.Encode(&compressedTransaction{compressed})
 }
 
-// EncodeQuickly is Encode, but does not compress a small transaction: its Huffman tables take longer than applying it.
+// EncodeQuickly is Encode, but does not compress a small transaction: its Huffman tables take longer than applying it. Nor does it compress
+// a batch of grants a second time.
 func (c *Command) EncodeQuickly() ([]byte, error) {
-	const maxStoredParts, maxStoredBytes = 8, 4 << 10
+	const maxStoredParts = 8
 	var parts bytes.Buffer
 	t, ok := c.Body.(*Transaction)
-	if !ok || len(t.Parts) > maxStoredParts || t.writeParts(&parts) != nil || parts.Len() > maxStoredBytes {
+	if !ok || len(t.Parts) > maxStoredParts || t.writeParts(&parts) != nil || parts.Len() > t.maxStoredBytes() {
 		return c.Encode()
 	}
 	data := bytes.NewBuffer(append(make([]byte, 0, 2*parts.Len()), commandFormat, byte(KindTransaction)))
 	err := msgpack.NewEncoder(data).Encode(&encoded{&c.Envelope, &compressedTransaction{codec.Store(parts.Bytes())}})
 	return seal(data.Bytes()), err
+}
+
+// maxStoredBytes returns up to which size the parts stay uncompressed.
+func (c *Transaction) maxStoredBytes() int {
+	if len(c.Parts) > 0 && kindOf(c.Parts[0].Body) == KindChangeGrants {
+		return codec.MaxStoredBytes
+	}
+	return 4 << 10
 }
 
 // writeParts writes each part as its kind, its length and the same map as that of a command.

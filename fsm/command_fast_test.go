@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/remit-io/remit/fsm/internal/basetest"
+	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
@@ -83,6 +85,30 @@ func TestFastEnvelopes(t *testing.T) {
 					t.Fatalf("%x\n is read as %+v, want %+v, %v", damaged, c, want, err)
 				}
 			}
+		}
+	}
+}
+
+// The grants of a batch are compressed already, so only a transaction that is too large for a stored block is compressed again.
+func TestQuickEncodingOfABatch(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	for grants, wantStored := range map[int]bool{1000: true, 5000: false} {
+		batch := &ChangeGrants{Rights: []SharedRights{{Roles: []ID{randomID(r)}}}}
+		for range grants {
+			batch.Grants = append(batch.Grants, GrantChange{Principal: randomID(r).String(), URI: "/a"})
+		}
+		transaction := &Transaction{Parts: []*Command{{Body: batch}, {Body: &SetCursor{Name: "outbox", Value: "1"}}}}
+		var parts bytes.Buffer
+		if err := transaction.writeParts(&parts); err != nil {
+			t.Fatal(err)
+		}
+		c := &Command{Body: transaction}
+		quick, _ := c.EncodeQuickly()
+		if again, err := DecodeCommand(quick); err != nil || !reflect.DeepEqual(again, c) {
+			t.Fatalf("%d grants are not read as they were written: %v", grants, err)
+		}
+		if wantStored && !bytes.Contains(quick, codec.Store(parts.Bytes())) {
+			t.Errorf("%d grants are compressed twice", grants)
 		}
 	}
 }

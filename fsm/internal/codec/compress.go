@@ -24,7 +24,10 @@ func Compress(write func(io.Writer) error) ([]byte, error) {
 	return compressed.Bytes(), err
 }
 
-// Store returns less than 64 KiB in the DEFLATE format without compressing it: as one final stored block (RFC 1951, section 3.2.4).
+// MaxStoredBytes is the size limit of a stored block.
+const MaxStoredBytes = 1<<16 - 1
+
+// Store returns up to MaxStoredBytes in the DEFLATE format without compressing it: as one final stored block (RFC 1951, section 3.2.4).
 func Store(data []byte) []byte {
 	n := uint16(len(data))
 	return append([]byte{1, byte(n), byte(n >> 8), ^byte(n), ^byte(n >> 8)}, data...)

@@ -355,8 +355,16 @@ func (s *Service) part(c *rpc.Call, t *transaction, req *changesv1.ApplyRequest,
 
 // ChangeOf returns the request of a change, and the name of its field. Results have fields of the same names.
 func ChangeOf(change *changesv1.Change) (protoreflect.Name, proto.Message) {
-	if g := change.GetGrant(); g != nil { // an import has thousands
-		return "grant", g
+	// An import or a relay sends these by the thousand, and a call looks at each several times. Reflection would take a tenth of its time.
+	switch {
+	case change.GetGrant() != nil:
+		return "grant", change.GetGrant()
+	case change.GetRevoke() != nil:
+		return "revoke", change.GetRevoke()
+	case change.GetLinkResource() != nil:
+		return "link_resource", change.GetLinkResource()
+	case change.GetUnlinkResource() != nil:
+		return "unlink_resource", change.GetUnlinkResource()
 	}
 	message := change.ProtoReflect()
 	field := message.WhichOneof(message.Descriptor().Oneofs().ByName("change"))
