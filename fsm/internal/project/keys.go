@@ -1,6 +1,11 @@
 package project
 
-import "github.com/remit-io/remit/fsm/internal/base"
+import (
+	"iter"
+	"math"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
 
 // A Key is an API key. A caller that presents its secret acts as the principal "key:{id}". A key works in its project or, if that is the
 // built-in one, in all projects of the organisation. Only the SHA-256 of the secret is stored.
@@ -62,9 +67,46 @@ func HasProjectOf(o *Organisation, k *Key) bool {
 type keyList struct {
 	base.OrderedMap[*Key]
 	valid, bytes int64
+	// Each tenant can have its own keys, so a write must not look at all of them. A key is in at most one of these.
+	invalid base.OrderedMap[*Key] // by agePlace
+	bound   base.OrderedMap[*Key] // the valid ones with an actor, by actorPlace
 }
 
-func (l keyList) copy() keyList { return keyList{l.OrderedMap.Copy(), l.valid, l.bytes} }
+// agePlace sorts the oldest key first. Flipping the sign bit keeps that true for a time before 1970.
+func (k *Key) agePlace() string { return QueueKey(k.Created^math.MinInt64, ExpiryName(k.place())) }
+
+func (k *Key) actorPlace() string { return k.Actor + "\x00" + k.place() }
+
+func (l keyList) copy() keyList {
+	l.OrderedMap = l.OrderedMap.Copy()
+	l.invalid = copyIfUsed(l.invalid)
+	l.bound = copyIfUsed(l.bound)
+	return l
+}
+
+// copyIfUsed spares most projects the memory of an empty map.
+func copyIfUsed(keys base.OrderedMap[*Key]) base.OrderedMap[*Key] {
+	if keys.Len() == 0 {
+		return base.OrderedMap[*Key]{}
+	}
+	return keys.Copy()
+}
+
+// indexOf returns the further index that a key belongs in, if any, and its place there.
+func (l *keyList) indexOf(k *Key) (_ *base.OrderedMap[*Key], place string) {
+	switch {
+	case k.Invalidated:
+		return &l.invalid, k.agePlace()
+	case k.Actor != "":
+		return &l.bound, k.actorPlace()
+	}
+	return nil, ""
+}
+
+// boundTo yields the valid keys that have an actor, in order.
+func (l *keyList) boundTo(actor string) iter.Seq[*Key] {
+	return base.While(l.bound.From(actor+"\x00"), func(k *Key) bool { return k.Actor == actor })
+}
 
 // put adds a key, or replaces the one with the same KeyPlace.
 func (l *keyList) put(k *Key) {
@@ -73,6 +115,12 @@ func (l *keyList) put(k *Key) {
 	l.bytes += k.bytes()
 	if !k.Invalidated {
 		l.valid++
+	}
+	if keys, place := l.indexOf(k); keys != nil {
+		if keys.IsZero() {
+			*keys = keys.Copy()
+		}
+		keys.Set(place, k)
 	}
 }
 
@@ -84,6 +132,9 @@ func (l *keyList) remove(k *Key) {
 	l.bytes -= old.bytes()
 	if !old.Invalidated {
 		l.valid--
+	}
+	if keys, place := l.indexOf(old); keys != nil {
+		keys.Delete(place)
 	}
 }
 
@@ -97,16 +148,6 @@ func (p View) KeyToForget(level uint32) (oldest *Key, err *Error) {
 	case invalid == 0:
 		return nil, base.TooManyKeys.With(p.Name, base.MaxProjectKeys)
 	}
-	for k := range p.keys.From("") {
-		if !k.Invalidated {
-			continue
-		}
-		if oldest == nil || k.Created < oldest.Created {
-			oldest = k
-		}
-		if invalid--; invalid == 0 {
-			break
-		}
-	}
+	oldest, _ = p.keys.invalid.Get(p.keys.invalid.KeyAt(0))
 	return oldest, nil
 }

@@ -82,10 +82,8 @@ func (p View) KeysStoppedWith(principal string) (keys []string) {
 	if IsKeyPrincipal(principal) {
 		keys = append(keys, principal)
 	}
-	for k := range p.Keys("") {
-		if k.Actor == principal && !k.Invalidated {
-			keys = append(keys, KeyPrincipal(k.ID))
-		}
+	for k := range p.keys.boundTo(principal) {
+		keys = append(keys, KeyPrincipal(k.ID))
 	}
 	return keys
 }

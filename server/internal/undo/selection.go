@@ -79,9 +79,21 @@ func (p *Plan) headerAt(revision uint64) *fsm.Entry {
 // isKeyNewer reports whether all selected keys that can act on the project were created at a time or later.
 func (p *Plan) isKeyNewer(than int64) bool {
 	builtIn, _ := p.Viewer.Organisation.Project(fsm.BuiltInProject)
-	keys := slices.DeleteFunc(slices.AppendSeq(slices.Collect(builtIn.Keys("")), p.Project.Keys("")), func(k *fsm.Key) bool {
-		return k.Name != p.Key && k.ID.String() != p.Key
-	})
+	var keys []*fsm.Key
+	for _, project := range []*fsm.Project{builtIn, p.Project} {
+		for k := range project.Keys(p.Key) { // those with this name come first
+			if k.Name != p.Key {
+				break
+			}
+			keys = append(keys, k)
+		}
+	}
+	if id, isID := fsm.ParseID(p.Key); isID && id.String() == p.Key {
+		k, exists := p.State.KeyOf(p.Viewer.Organisation, fsm.KeyPrincipal(id))
+		if exists && (k.ProjectID == builtIn.ID || k.ProjectID == p.Project.ID) {
+			keys = append(keys, k)
+		}
+	}
 	return len(keys) > 0 && !slices.ContainsFunc(keys, func(k *fsm.Key) bool { return k.Created < than })
 }
 

@@ -98,10 +98,9 @@ func keyExpiry(c *rpc.Call, project string, req *organisationv1.InvalidateAPIKey
 	if !isID || !exists {
 		return nil
 	}
-	for key := range p.Keys("") {
-		if key.ID == id && !key.Invalidated {
-			return convert.Until(key.Until)
-		}
+	key, exists := c.State.KeyOf(c.Caller.Organisation, fsm.KeyPrincipal(id))
+	if !exists || key.ProjectID != p.ID || key.Invalidated {
+		return nil
 	}
-	return nil
+	return convert.Until(key.Until)
 }
