@@ -10,7 +10,7 @@ import (
 
 // A preview reports a difference where it starts: on the resource of a grant, or on one that is linked, unlinked, closed or opened. What
 // inherits from there through links changes with it, like what is below it. So a preview looks only upwards, and costs the same for any
-// number of descendants. Requirements are the exception: see zone.
+// number of descendants. Requirements are the exception: see zone and descendantsShareTerms.
 
 // inherits returns, in order, the patterns whose grants apply to a place only through links. The place is given by its reported path.
 // The result is the same for all principals and permissions, so it must not be used if there are stops or limited links.

@@ -27,6 +27,8 @@ type effectSearch struct {
 	// isSample says that the search has skipped grants on purpose. Unlike after isPartial, its later steps still run.
 	isSample    bool
 	sampleSteps int
+	// isPreview is false in a search for conflicts, which also needs the resources that matter only after somebody else's change.
+	isPreview bool
 
 	redefined    []number        // roles and permissions that give something else now
 	scopes       []string        // in which grants may give different permissions now
@@ -67,6 +69,7 @@ func EffectOf(before, after *Project, changes []Change) *Effect {
 func effectWithin(before, after *Project, changes []Change, steps, sample int) *Effect {
 	e := newEffect(before, after)
 	s := newSearch(e)
+	s.isPreview = true
 	if e.steps, s.sampleSteps = steps, sample; s.budget != nil {
 		s.lastStep = s.budget.Used() + steps
 	}
@@ -112,7 +115,7 @@ func (s *effectSearch) addChange(c *Change) {
 		s.addAll(c.Grant.Principal, c.Grant.Principal)
 	case c.Type == journal.TypeGroup && c.Action == journal.Deleted:
 		s.addAll(c.Name, c.Name)
-	case c.Type == journal.TypeKey && c.Action == journal.Invalidated:
+	case c.Type == journal.TypeKey && c.Action == journal.Invalidated && s.before.project.IsBuiltIn(): // elsewhere, its grants stay
 		s.addAll(project.KeyPrincipal(c.ID), project.KeyPrincipal(c.ID))
 	case c.Type == journal.TypeRole || c.Type == journal.TypePermission:
 		if n, scope, ok := s.concernRecord(c); ok {

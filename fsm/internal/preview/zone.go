@@ -110,6 +110,9 @@ func (z *zoneSearch) addSubtrees(descends bool) bool {
 			return false
 		}
 	}
+	if descends && z.isPreview && z.descendantsShareTerms() {
+		return z.goesOn(0)
+	}
 	for i := 0; descends && i < len(z.subtrees); i++ {
 		for _, links := range z.indexes {
 			if !z.goesOn(project.HoldingSteps) {
