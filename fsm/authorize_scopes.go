@@ -95,7 +95,7 @@ func (b *batch) mayChangeReserved(o *project.OrganisationDraft, p *project.Draft
 }
 
 // mayMoveReserved is mayChangeReserved for the grants that a move revokes in one place and grants in another.
-func (b *batch) mayMoveReserved(o *project.OrganisationDraft, p *project.Draft, from string, found []project.Share, more bool) *Error {
+func (b *batch) mayMoveReserved(o *project.OrganisationDraft, p *project.Draft, from, to string, found []project.Share, more bool) *Error {
 	if b.state.Level < base.LevelOfRules {
 		return nil
 	}
@@ -118,8 +118,11 @@ func (b *batch) mayMoveReserved(o *project.OrganisationDraft, p *project.Draft, 
 		!base.Any(p.Permissions(""), func(x *Permission) bool { return x.Reserved }) {
 		return nil
 	}
+	if !b.looksAhead(moveOf(p, from, to)) {
+		return nil
+	}
 	looked := 0
-	for g := range p.GrantsIn(from) { // rather than stop halfway
+	for g := range p.GrantsIn(from) {
 		if looked++; looked > maxMoveLookahead {
 			break
 		}

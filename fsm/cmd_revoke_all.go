@@ -47,13 +47,16 @@ func (c *RevokeAll) apply(b *batch) Result {
 	for _, g := range found {
 		b.revoke(o, p, c.Principal, g.Pattern, g.Numbers)
 	}
-	kind := GrantsRevoked
-	if c.Below {
-		kind = GrantsRevokedBelow
-	}
-	b.addCause(Cause{Kind: kind, Project: p.ID, From: c.Principal, To: pattern, More: more, First: len(b.changes)})
+	b.addCause(Cause{Kind: c.causeKind(), Project: p.ID, From: c.Principal, To: pattern, More: more, First: len(b.changes)})
 	b.requestedRemoval(p, c.Principal, pattern)
 	return Result{Removed: len(found), More: more, isRemoval: true}
+}
+
+func (c *RevokeAll) causeKind() CauseKind {
+	if c.Below {
+		return GrantsRevokedBelow
+	}
+	return GrantsRevoked
 }
 
 // mayRevoke fails for a mapped grant. A request that revokes nothing fails where a rule could grant, since a relay may be about to do so.
@@ -64,7 +67,7 @@ func (c *RevokeAll) mayRevoke(b *batch, o *project.OrganisationDraft, p *project
 	records := base.FlatMapped(slices.Values(found), func(g project.Share) iter.Seq[MappedRecord] {
 		return slices.Values(recordsOfGrant(p.View, g.Principal, g.Pattern, g.Numbers))
 	})
-	if more && b.isDryRun { // rather than stop halfway
+	if more && b.looksAhead(Cause{Kind: c.causeKind(), Project: p.ID, From: c.Principal, To: pattern}) {
 		records = recordsOfGrants(p.View, upTo(maxMoveLookahead, c.remaining(p, pattern, b.until)))
 	}
 	return b.mayEditAll(o, p, records, removing)

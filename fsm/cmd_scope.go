@@ -63,9 +63,6 @@ func (b *batch) requireNoScopedNames(p *project.Draft) *Error {
 	return base.ScopedNameTaken.With(p.Name, name)
 }
 
-// maxMoveLookahead is how many grants the leader examines before a move that takes several commands.
-const maxMoveLookahead = 100_000
-
 // requireMoveInScope fails if a move would move a scope, or take one of these grants out of its scope.
 func (b *batch) requireMoveInScope(o *project.OrganisationDraft, p *project.Draft, from, to string, found []project.Share, more bool) *Error {
 	if !p.UsesScopes() {
@@ -81,7 +78,7 @@ func (b *batch) requireMoveInScope(o *project.OrganisationDraft, p *project.Draf
 		}
 		return p.RequireGrantInScope(g.Principal, to+strings.TrimPrefix(g.Pattern, from), numbers)
 	}
-	if more && b.isDryRun { // rather than stop halfway
+	if more && b.looksAhead(moveOf(p, from, to)) {
 		looked := 0
 		for g := range p.GrantsIn(from) {
 			if looked++; looked > maxMoveLookahead {

@@ -112,7 +112,7 @@ func (c *UndeleteRole) apply(b *batch) Result {
 		err = requireUnreserved(p, c.Name, deleted.Role.Own) // mayRestoreRole has shown that the caller may read them
 	}
 	if err == nil {
-		err = b.mayRestoreLinks(o, p, deleted.Number)
+		err = b.mayRestoreLinks(o, p, deleted)
 	}
 	if err != nil {
 		return failed(err)

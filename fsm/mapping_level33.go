@@ -47,7 +47,7 @@ func (b *batch) requireNoMappedHoldings(o *project.OrganisationDraft, p *project
 	if !b.makesRedirects(p) || !b.isDryRun {
 		return nil
 	}
-	records := heldBy(p.View, principal, uri, asGrants(principal, p.Builder.Held(principal)))
+	records := heldBy(p.View, p.Builder.View(), principal, uri)
 	err := b.mayEditAll(o, p, records, removing)
 	if err == nil {
 		return nil

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -209,10 +210,11 @@ func (b *batch) mayUndelete(p *project.Draft, id ID, name string) *Error {
 
 // mayRestoreLinks fails if the undeletion of a role would bring back a link between two mapped resources. A mapping owns those whatever
 // their limits are, so no rule needs to name the role.
-func (b *batch) mayRestoreLinks(o *project.OrganisationDraft, p *project.Draft, role number) *Error {
-	hidden := base.Where(p.LinkIndex().Limited(Link{}), func(link Link) bool {
+func (b *batch) mayRestoreLinks(o *project.OrganisationDraft, p *project.Draft, role *project.Deletion) *Error {
+	inScope := p.LinkIndex().LimitedFrom(cmp.Or(role.Scope(), "/"), Link{})
+	hidden := base.Where(inScope, func(link Link) bool {
 		limit, hasRole := link.Limits.Role()
-		return hasRole && limit == role
+		return hasRole && limit == role.Number
 	})
 	return b.mayEditAll(o, p, base.Mapped(hidden, func(link Link) mapped.Record { return linkRecord(p.View, link) }), writing)
 }
@@ -232,15 +234,21 @@ func (b *batch) mayRemoveResource(o *project.OrganisationDraft, p *project.Draft
 	if !b.hasOtherWriter(p) {
 		return nil
 	}
-	limit := base.MaxRemovedAtOnce
+	recordsUpTo := func(limit int) iter.Seq[mapped.Record] {
+		records := base.Chained(grantsAndNamesIn(p, uri, limit), linksIn(p, uri, limit), scopedIn(p, uri, limit))
+		if removesStops {
+			return base.Chained(records, stopsIn(p, uri, limit))
+		}
+		return records
+	}
 	if b.isDryRun {
-		limit = maxMoveLookahead
+		ahead := recordsUpTo(maxMoveLookahead)
+		_, room := base.Take(ahead, base.MaxRemovedAtOnce)
+		if room > 0 || b.looksAhead(Cause{Kind: ResourceRemoved, Project: p.ID, From: uri}) { // few records take less time than asking
+			return b.mayEditAll(o, p, ahead, removing)
+		}
 	}
-	records := base.Chained(grantsAndNamesIn(p, uri, limit), linksIn(p, uri, limit), scopedIn(p, uri, limit))
-	if removesStops {
-		records = base.Chained(records, stopsIn(p, uri, limit))
-	}
-	return b.mayEditAll(o, p, records, removing)
+	return b.mayEditAll(o, p, recordsUpTo(base.MaxRemovedAtOnce), removing)
 }
 
 // mayMoveRecords takes those of one command of a move. A dry run looks further if more commands must follow.
@@ -248,7 +256,7 @@ func (b *batch) mayMoveRecords(o *project.OrganisationDraft, p *project.Draft, m
 	if !b.hasOtherWriter(p) {
 		return nil
 	}
-	if b.isDryRun && move.IsPartial {
+	if move.IsPartial && b.looksAhead(moveOf(p, move.From, move.To)) {
 		records = base.Chained(records, grantsAndNamesIn(p, move.From, maxMoveLookahead), stopsIn(p, move.From, maxMoveLookahead))
 	}
 	if err := b.mayEditAll(o, p, records, removing); err != nil {
@@ -302,15 +310,16 @@ func (b *batch) isRemovable(p *project.Draft, r mapped.Record) bool {
 // RecordsOfPrincipal yields what RemovePrincipal would remove without a mapping or, with a canonical URI, what RemovePrincipalFrom would.
 func RecordsOfPrincipal(p *Project, principal, uri string) iter.Seq[MappedRecord] {
 	view := project.ViewOf(p)
-	return heldBy(view, principal, uri, asGrants(principal, view.GrantIndex().Held(principal, "")))
+	return heldBy(view, *view.GrantIndex(), principal, uri)
 }
 
-// heldBy is RecordsOfPrincipal, given all grants of the principal.
-func heldBy(p project.View, principal, uri string, grants iter.Seq[index.Grant]) iter.Seq[mapped.Record] {
+// heldBy is RecordsOfPrincipal, given the current grants of the project.
+func heldBy(p project.View, all index.Index, principal, uri string) iter.Seq[mapped.Record] {
+	grants := asGrants(principal, all.Held(principal, ""))
 	groups := p.GroupsOf(principal, "")
 	var names []mapped.Record
 	if uri != "" {
-		grants = base.Where(grants, func(g index.Grant) bool { return index.Covers(uri, g.Pattern) })
+		grants = project.HeldWithin(all, principal, uri)
 		groups = slices.Values(p.GroupsWithin(principal, uri))
 	} else if p.PrincipalName(principal) != "" {
 		names = append(names, principalNameRecord(principal))

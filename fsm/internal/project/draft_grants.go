@@ -153,8 +153,12 @@ func (d *Draft) GrantsIn(uri string) iter.Seq[index.Grant] {
 
 // HeldWithin yields one principal's grants on a resource and below it.
 func (d *Draft) HeldWithin(principal, uri string) iter.Seq[index.Grant] {
+	return HeldWithin(d.Builder.Index(), principal, uri)
+}
+
+// HeldWithin is Draft.HeldWithin for any index of grants.
+func HeldWithin(grants index.Index, principal, uri string) iter.Seq[index.Grant] {
 	return func(yield func(index.Grant) bool) {
-		grants := d.Builder.Index()
 		if value, ok := grants.Get(principal, uri); ok && !yield(index.Grant{Principal: principal, Pattern: uri, Value: value}) {
 			return
 		}
