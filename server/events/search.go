@@ -14,16 +14,19 @@ var (
 	// scopedTypes are those whose records can have a scope.
 	scopedTypes = []fsm.RecordType{fsm.TypeRole, fsm.TypeGroup, fsm.TypeMembership}
 	// sharedTypes can concern every resource of a project, unless they have a scope. A stop on a resource is found by its path instead.
-	sharedTypes = append(slices.Clone(scopedTypes), fsm.TypePermission, fsm.TypePrincipal, fsm.TypePrincipalName, fsm.TypeResourceTypes,
+	sharedTypes = append(slices.Clone(scopedTypes), fsm.TypePermission, fsm.TypeResourceTypes,
 		fsm.TypeProvider, fsm.TypePushedUser, fsm.TypePushedGroup, fsm.TypePushedMembership)
 )
 
 // Query returns a query that finds all changes of the filter's organisation that match. It is nil if the filter names no subject.
-func (f *Filter) Query() *fsm.HistoryQuery {
+func (f *Filter) Query() *fsm.HistoryQuery { return f.query(nil) }
+
+// query is Query with a query that finds the escalations that the filter asks for. That can be nil.
+func (f *Filter) query(escalations *fsm.HistoryQuery) *fsm.HistoryQuery {
 	q := fsm.NewHistoryQuery(f.Organisation.ID)
 	var subjects []*fsm.HistoryQuery // a change has to be in each, or be one that is held
 	if f.Resource != "" && f.Resource != "/" {
-		subjects = append(subjects, f.addResource(q.New()))
+		subjects = append(subjects, f.addStopped(f.addResource(q.New())))
 	}
 	if len(f.Principals) > 0 && !f.Following { // who follows hears of all groups
 		subjects = append(subjects, f.addPrincipals(q.New()))
@@ -34,8 +37,8 @@ func (f *Filter) Query() *fsm.HistoryQuery {
 	if _, isID := fsm.ParseID(f.Permission); isID {
 		subjects = append(subjects, f.addPermission(q.New()))
 	}
-	if f.Escalations && len(subjects) > 0 { // on its own, it comes after the filters below, which usually find less
-		subjects = append(subjects, q.New().Escalations())
+	if escalations != nil && len(subjects) > 0 { // on its own, it comes after the filters below, which usually find less
+		subjects = append(subjects, escalations)
 	}
 	switch {
 	case len(subjects) > 1:
@@ -48,19 +51,31 @@ func (f *Filter) Query() *fsm.HistoryQuery {
 		return q.OnBehalfOf(f.OnBehalfOf)
 	case f.Reviews:
 		return q.Unscoped(fsm.TypeReview)
-	case f.Escalations:
-		return q.Escalations()
 	}
-	return nil
+	return escalations
 }
 
 func (f *Filter) addResource(q *fsm.HistoryQuery) *fsm.HistoryQuery {
-	addAncestors(q, f.Ancestors)
-	if q.Near(f.Resource); f.Following {
-		q.Unscoped(sharedTypes...).Unscoped(fsm.TypeProject, fsm.TypeKey, fsm.TypeReview, fsm.TypeOrganisation)
-		if !f.usesScopes(f.Project) {
-			q.Scoped(scopedTypes...).Unscoped(fsm.TypeResource)
+	if !f.Following { // then what is scoped above the resource does not match
+		for _, ancestors := range f.Ancestors {
+			for _, uri := range ancestors {
+				q.ResourcesAbove(uri)
+			}
 		}
+		return q.NearResources(f.Resource)
+	}
+	addAncestors(q, f.Ancestors).Near(f.Resource)
+	q.Unscoped(sharedTypes...).Unscoped(fsm.TypeProject, fsm.TypeKey, fsm.TypeReview, fsm.TypeOrganisation)
+	if !f.usesScopes(f.Project) {
+		q.Scoped(scopedTypes...).Unscoped(fsm.TypeResource)
+	}
+	return q
+}
+
+// addStopped adds the stops of principals, of which a watch of a resource has to hear too.
+func (f *Filter) addStopped(q *fsm.HistoryQuery) *fsm.HistoryQuery {
+	if f.Following {
+		q.Unscoped(fsm.TypePrincipal)
 	}
 	return q
 }
@@ -79,7 +94,10 @@ func (f *Filter) addStopsOfEveryone(q *fsm.HistoryQuery) *fsm.HistoryQuery {
 	if len(f.Principals) == 0 || f.Following {
 		return q
 	}
-	return q.Both(q.New().Principal(fsm.Everyone), q.New().Unscoped(fsm.TypeResourceStop))
+	if f.Resource == "" || f.Resource == "/" {
+		return q.StopsOfEveryone()
+	}
+	return q.Both(q.New().StopsOfEveryone(), f.addResource(q.New()))
 }
 
 func (f *Filter) addPermission(q *fsm.HistoryQuery) *fsm.HistoryQuery {
@@ -125,14 +143,17 @@ func (v *Viewer) query(f *Filter) *fsm.HistoryQuery {
 	}
 	allowed := *f
 	if v.audits(&grant) {
-		return allowed.Query()
+		return allowed.query(v.escalations(f, grant))
 	}
-	allowed.Escalations = false // they include changes of keys and admin permissions
 	if allowed.Key, allowed.OnBehalfOf = "", ""; v.mayRead(&grant) {
-		return allowed.Query()
+		return allowed.query(v.escalations(f, grant))
 	}
 	if grant.Grant.URI = f.Resource; f.Resource != "" && (v.audits(&grant) || v.mayRead(&grant)) {
-		return f.addHeld(f.addResource(fsm.NewHistoryQuery(v.Organisation.ID)))
+		q := f.addHeld(f.addResource(fsm.NewHistoryQuery(v.Organisation.ID)))
+		if !inProject || v.holds("principal.list") { // without a project, it may audit one
+			f.addStopped(q)
+		}
+		return q
 	}
 	if !inProject {
 		return nil
@@ -140,9 +161,51 @@ func (v *Viewer) query(f *Filter) *fsm.HistoryQuery {
 	return v.reachIn(p)
 }
 
+// escalations returns a query for those that a filter asks for, or nil. The viewer may see a grant on the root of the filter's project.
+// Of each type of record that it may not see in full, the query finds all changes, so that its cost does not tell which are escalations.
+func (v *Viewer) escalations(f *Filter, grant fsm.Change) *fsm.HistoryQuery {
+	q := fsm.NewHistoryQuery(v.Organisation.ID)
+	switch {
+	case !f.Escalations:
+		return nil
+	case v.ActsEverywhere() && v.holds(auditRight):
+		return q.Escalations()
+	case grant.ProjectName == "":
+		return nil
+	}
+	for t := range recordTypes {
+		switch {
+		case t.IsOfProvider() && (f.Following || len(f.Principals) > 0): // these match although they are in another project
+			q.Unscoped(t)
+		case v.audits(&grant) || v.readsAll(t, grant):
+			q.EscalationsIn(f.Project, t)
+		default:
+			q.Unscoped(t).Scoped(t)
+		}
+	}
+	return q
+}
+
+// readsAll reports whether the viewer may read every record of a type in the project of a change, which is on the root.
+func (v *Viewer) readsAll(t fsm.RecordType, c fsm.Change) bool {
+	c.Type = t
+	c.Name = index.Wildcard // stands for any name
+	c.Parent = c.Grant.URI
+	switch t {
+	case fsm.TypeRole:
+		return v.mayRead(&c) && v.holdsOn("role.get", &c, "/")
+	case fsm.TypeGroup, fsm.TypeMembership:
+		return v.mayRead(&c) && v.holdsOn("principal.assignment.list", &c, "/")
+	}
+	return v.mayRead(&c)
+}
+
 // reachIn returns a query for all that the viewer may see in a project, if its admin permissions cover only some of the resources.
 func (v *Viewer) reachIn(p *fsm.Project) *fsm.HistoryQuery {
 	q := fsm.NewHistoryQuery(v.Organisation.ID).Unscoped(sharedTypes...)
+	if v.holds("principal.list") { // every tenant adds to these
+		q.Unscoped(fsm.TypePrincipal, fsm.TypePrincipalName)
+	}
 	if !p.UsesScopes() {
 		q.Scoped(scopedTypes...)
 	}

@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/history"
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -25,10 +27,13 @@ const (
 	keyChanged                      // the ID of a record that changed
 	keyUses                         // the ID of a permission or role in a grant, a role, a stop or a requirement
 	keyRoleName                     // the name of a role that changed, or is used
-	keyOn                           // the resource or the scope
-	keyBelow                        // each path above that, and on or above the parent of a link
+	keyOn                           // the resource
+	keyScope                        // the scope
+	keyBelow                        // each path above either, and on or above the parent of a link
 	keyType                         // the type of a record that is not a grant, and whether its name has a scope
+	keyStopOfEveryone
 	keyEscalation
+	keyEscalationIn // the type of such a change, and the name of its project
 	// These keys describe whole entries.
 	keyCauseOn
 	keyCauseBelow
@@ -80,6 +85,10 @@ func (s keySalt) typeKey(index int, scoped bool) history.Key {
 		index += len(recordTypes)
 	}
 	return s.numberKey(keyType, uint64(index))
+}
+
+func (s keySalt) escalationKey(typeIndex int, project []byte) history.Key {
+	return s.key(keyEscalationIn, append([]byte{byte(typeIndex)}, project...))
 }
 
 // indexedPath returns a pattern up to its first wildcard, which stands for all that the pattern can cover. The root is empty.
@@ -216,8 +225,8 @@ func (x *EntryIndexer) addCause(c Cause) {
 	}
 }
 
-// addChange adds the keys of an encoded change, or of the template of some rows.
-func (x *EntryIndexer) addChange(data []byte) {
+// addChange adds the keys of an encoded change, or of the template of some rows. It reports whether that is a stop on a resource.
+func (x *EntryIndexer) addChange(data []byte) (isStop bool) {
 	var id, content, before, name, nameBefore []byte
 	typeIndex := 0
 	r := fieldReader{rest: data}
@@ -238,7 +247,7 @@ func (x *EntryIndexer) addChange(data []byte) {
 		case changeURI:
 			x.addPath(keyOn, keyBelow, text, 0)
 		case changeEscalation:
-			x.add(keyEscalation, nil)
+			x.addEscalation(data, typeIndex)
 		case changeKept:
 			x.addKept(text)
 		case changePermission, changeRemoved, changeRole, changeExcluded:
@@ -258,7 +267,9 @@ func (x *EntryIndexer) addChange(data []byte) {
 	scoped := false
 	switch row.name {
 	case TypeGrant:
-		return
+		return false
+	case TypeResourceStop:
+		x.addStopped(fieldOf(data, changePrincipal))
 	case TypePermission:
 		c := Change{Content: r.content(content), Before: r.content(before)}
 		for _, required := range c.ChangedRequirements() {
@@ -288,6 +299,32 @@ func (x *EntryIndexer) addChange(data []byte) {
 		x.shared = append(x.shared, keySalt(0).key(keyCluster, nil))
 	}
 	x.keys = append(x.keys, x.salt.typeKey(typeIndex, scoped))
+	return row.name == TypeResourceStop
+}
+
+// fieldOf returns a text in an encoded change, or nil.
+func fieldOf(data []byte, field protowire.Number) []byte {
+	r := fieldReader{rest: data}
+	for n, _, text := r.next(); n != 0; n, _, text = r.next() {
+		if n == field {
+			return text
+		}
+	}
+	return nil
+}
+
+// addStopped takes the principal of a stop on a resource.
+func (x *EntryIndexer) addStopped(principal []byte) {
+	if string(principal) == base.Everyone {
+		x.add(keyStopOfEveryone, nil)
+	}
+}
+
+// addEscalation adds the keys of an encoded change that is an escalation.
+func (x *EntryIndexer) addEscalation(data []byte, typeIndex int) {
+	x.add(keyEscalation, nil)
+	_, project := splitNamed(fieldOf(data, changeProject))
+	x.keys = append(x.keys, x.salt.escalationKey(typeIndex, project))
 }
 
 func (x *EntryIndexer) addKept(kept []byte) {
@@ -332,7 +369,7 @@ func (x *EntryIndexer) addScope(name []byte) bool {
 	}
 	_, scope := index.SplitScopedName(string(name))
 	if scope != "" {
-		x.addPath(keyOn, keyBelow, name[len(name)-len(scope):], 0)
+		x.addPath(keyScope, keyBelow, name[len(name)-len(scope):], 0)
 	}
 	return scope != ""
 }
@@ -343,6 +380,7 @@ func (x *EntryIndexer) addRows(table []byte, to *history.Parts) {
 		data     []byte
 		offset   int
 		lastPart int // that has its keys
+		isStop   bool
 	}
 	var templates []template
 	var part tablePart
@@ -375,7 +413,10 @@ func (x *EntryIndexer) addRows(table []byte, to *history.Parts) {
 		t := &templates[rows.number-1]
 		if part.templates = append(part.templates, t.offset); t.lastPart != x.number {
 			t.lastPart = x.number
-			x.addChange(t.data)
+			t.isStop = x.addChange(t.data)
+		}
+		if t.isStop {
+			x.addStopped(rows.principal)
 		}
 		if len(rows.principal) > 0 && (isFirst || rows.isNewPrincipal) {
 			x.add(keyPrincipal, rows.principal)

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"iter"
 	"maps"
 	"slices"
 
@@ -16,10 +17,12 @@ const maxQueryKeys = 4096
 // always finds cluster-wide changes, such as restores. It can also return false positives, so callers must filter the results. A nil query
 // finds everything.
 type HistoryQuery struct {
-	salt  keySalt
-	keys  map[history.Key]bool
-	pairs [][2]*HistoryQuery
-	all   bool
+	salt keySalt
+	keys map[history.Key]bool
+	// scopes has a key for some of those of resources. It does not count towards the size of the query.
+	scopes map[history.Key]bool
+	pairs  [][2]*HistoryQuery
+	all    bool
 }
 
 // NewHistoryQuery returns an empty query.
@@ -96,15 +99,41 @@ func (q *HistoryQuery) RoleName(name string) *HistoryQuery { return q.add(keyRol
 
 // On adds the changes whose resource or scope is exactly this one. A name counts as scoped here if it has that form.
 func (q *HistoryQuery) On(pattern string) *HistoryQuery {
-	return q.addKey(q.salt.key(keyOn, indexedPath([]byte(pattern))))
+	path := indexedPath([]byte(pattern))
+	return q.addScope(path).addKey(q.salt.key(keyOn, path))
+}
+
+func (q *HistoryQuery) addScope(path []byte) *HistoryQuery {
+	if q.scopes == nil {
+		q.scopes = map[history.Key]bool{}
+	}
+	if !q.all && len(path) > 0 { // the root is no scope
+		q.scopes[q.salt.key(keyScope, path)] = true
+	}
+	return q
 }
 
 // Above adds the changes whose resource or scope covers a resource.
-func (q *HistoryQuery) Above(pattern string) *HistoryQuery { return q.addAbove(keyOn, pattern) }
+func (q *HistoryQuery) Above(pattern string) *HistoryQuery {
+	for path := range pathsAbove(pattern) {
+		q.addScope(path)
+	}
+	return q.ResourcesAbove(pattern)
+}
+
+// ResourcesAbove is Above without the roles, groups and memberships that are scoped there, of which a tenant can have very many.
+func (q *HistoryQuery) ResourcesAbove(pattern string) *HistoryQuery {
+	return q.addAbove(keyOn, pattern)
+}
 
 // Near is Above plus the changes below the resource, and those of links whose parent is on or below it.
 func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
-	return q.addAbove(keyOn, pattern).addBelow(keyBelow, pattern)
+	return q.Above(pattern).addBelow(keyBelow, pattern)
+}
+
+// NearResources is Near without the roles, groups and memberships that are scoped above the resource.
+func (q *HistoryQuery) NearResources(pattern string) *HistoryQuery {
+	return q.ResourcesAbove(pattern).On(pattern).addBelow(keyBelow, pattern)
 }
 
 // anyHidden is the hash under which the index has all entries with hidden changes. They are rare.
@@ -122,9 +151,18 @@ func (q *HistoryQuery) Within(pattern string) *HistoryQuery {
 }
 
 func (q *HistoryQuery) addAbove(kind keyKind, pattern string) *HistoryQuery {
-	for path := indexedPath([]byte(pattern)); ; path = path[:max(bytes.LastIndexByte(path, '/'), 0)] {
-		if q.addKey(q.salt.key(kind, path)); len(path) == 0 {
-			return q
+	for path := range pathsAbove(pattern) {
+		q.addKey(q.salt.key(kind, path))
+	}
+	return q
+}
+
+// pathsAbove yields the indexed path of a pattern, and those above it.
+func pathsAbove(pattern string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		path := indexedPath([]byte(pattern))
+		for yield(path) && len(path) > 0 {
+			path = path[:max(bytes.LastIndexByte(path, '/'), 0)]
 		}
 	}
 }
@@ -156,8 +194,16 @@ func (q *HistoryQuery) Scoped(types ...RecordType) *HistoryQuery {
 	return q
 }
 
+// StopsOfEveryone adds the changes of everyone's stops on resources.
+func (q *HistoryQuery) StopsOfEveryone() *HistoryQuery { return q.add(keyStopOfEveryone, "") }
+
 // Escalations adds the changes that are marked as escalations.
 func (q *HistoryQuery) Escalations() *HistoryQuery { return q.add(keyEscalation, "") }
+
+// EscalationsIn adds those of one type in the projects that had a name.
+func (q *HistoryQuery) EscalationsIn(project string, t RecordType) *HistoryQuery {
+	return q.addKey(q.salt.escalationKey(t.index(), []byte(project)))
+}
 
 // Organisations adds the changes of all organisations' own records.
 func (q *HistoryQuery) Organisations() *HistoryQuery {
@@ -227,5 +273,5 @@ func CompileQuery(q *HistoryQuery) *history.Query {
 }
 
 func (q *HistoryQuery) appendKeys(to []history.Key) []history.Key {
-	return slices.AppendSeq(to, maps.Keys(q.keys))
+	return slices.AppendSeq(slices.AppendSeq(to, maps.Keys(q.keys)), maps.Keys(q.scopes))
 }

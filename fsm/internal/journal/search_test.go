@@ -28,6 +28,7 @@ func queriesFor(e *journal.Entry, c *journal.Change) map[string]*journal.History
 		all["on"], all["above"] = q.New().On(path), q.New().Above(strings.TrimSuffix(plain, "/")+"/below")
 		for above := plain; len(above) > 1; above = above[:strings.LastIndexByte(above, '/')] {
 			all["near "+above] = q.New().Near(above)
+			all["near resources "+above] = q.New().NearResources(above)
 		}
 	}
 	if c.Grant.Principal != "" {
@@ -40,6 +41,12 @@ func queriesFor(e *journal.Entry, c *journal.Change) map[string]*journal.History
 	}
 	if c.Escalation {
 		all["escalation"] = q.New().Escalations()
+	}
+	if c.Escalation && c.ProjectName != "" {
+		all["escalation in the project"] = q.New().EscalationsIn(c.ProjectName, c.Type)
+	}
+	if c.Type == journal.TypeResourceStop && c.Grant.Principal == fsm.Everyone {
+		all["stop of everyone"] = q.New().StopsOfEveryone()
 	}
 	if c.Type == journal.TypeMembership {
 		all["members"] = q.New().Members(c.Name)
