@@ -64,6 +64,7 @@ type Versions struct {
 	node    string // this one; empty for a server that stays alone
 	started time.Time
 	Kept    pagecache.Versions
+	Live    pagecache.LiveSurveys
 }
 
 // A versionReader reads the pages of a list that all come from one version of a project.
@@ -239,6 +240,7 @@ func (vs *Versions) clean(ctx context.Context) {
 	for wait.Sleep(ctx, versionsInterval) {
 		state := vs.Store.State()
 		vs.Kept.Clean(state, RoomForVersions(vs.memory.Least.Load(), state.Bytes()), vs.Uptime())
+		vs.Live.Clean(vs.Uptime())
 	}
 }
 

@@ -67,8 +67,10 @@ func (s *Service) ListPeople(ctx context.Context, req *accessv1.ListPeopleReques
 	resp := &accessv1.ListPeopleResponse{Pagination: &paginationv1.PaginationResponse{}, Token: s.TokenOf(c.State), NamesHidden: !r.showsNames}
 	resp.PrincipalPrefix = echoed(req.PrincipalPrefix)
 	r.prefix = req.PrincipalPrefix
-	found := r.find(req.Search, after)
-	bytes, scanned := 0, w.Used() // a large tenant's scan must not end the page, since the next one repeats it
+	found, unlisted := s.findPeople(ctx, r, req.Search, after)
+	resp.HiddenGroups = slices.Clone(unlisted.hidden)
+	resp.UnresolvedGroups = slices.Clone(unlisted.unresolved)
+	bytes, scanned := 0, w.Used() // a large tenant's scan must not end the page, since the next one may repeat it
 	for i, principal := range found {
 		if i == limit || bytes > convert.MaxPageBytes/2 || w.Used()-scanned > rpc.PageSteps {
 			resp.Pagination.NextCursor = list.Cursor(c.State, found[i-1])
@@ -76,13 +78,6 @@ func (s *Service) ListPeople(ctx context.Context, req *accessv1.ListPeopleReques
 		}
 		resp.People = append(resp.People, r.describe(principal))
 		bytes += proto.Size(resp.People[i])
-	}
-	for _, group := range slices.Sorted(maps.Keys(r.groups)) {
-		if isHidden := r.project.HidesMembers(group); isHidden && len(resp.HiddenGroups) < maxUnlisted {
-			resp.HiddenGroups = append(resp.HiddenGroups, group)
-		} else if !isHidden && !r.project.KnowsMembers(group) && len(resp.UnresolvedGroups) < maxUnlisted {
-			resp.UnresolvedGroups = append(resp.UnresolvedGroups, group)
-		}
 	}
 	return resp, w.Err()
 }
@@ -94,40 +89,82 @@ func (r *roster) nameOf(principal string) string {
 	return r.project.PrincipalName(principal)
 }
 
+// matcher returns a test for whether a principal's ID or display name contains a text.
+func (r *roster) matcher(text string) func(principal string) bool {
+	match := r.work.Search(text)
+	return func(principal string) bool { return text == "" || match(principal) || match(r.nameOf(principal)) }
+}
+
 // find returns a window of the people after one whose ID or display name contains a text.
 func (r *roster) find(text, after string) []string {
-	w, match, isDecided := &window[struct{}]{work: r.work, after: after}, r.work.Search(text), map[string]bool{}
+	w, matches, isDecided := &window[struct{}]{work: r.work, after: after}, r.matcher(text), map[string]bool{}
+	r.scan(peopleScan{
+		after:  after,
+		isPast: w.endsBefore,
+		isWanted: func(principal string) bool {
+			if !strings.HasPrefix(principal, r.prefix) || principal <= after || w.endsBefore(principal) || isDecided[principal] {
+				return false
+			}
+			isDecided[principal] = !matches(principal)
+			return !isDecided[principal]
+		},
+		add: func(principal string) bool {
+			isDecided[principal] = true
+			return w.offer(principal, struct{}{})
+		},
+	})
+	return w.keys
+}
+
+// A peopleScan says which of a tenant's people to find.
+type peopleScan struct {
+	after    string
+	isPast   func(principal string) bool // whether neither this one nor any later one is wanted
+	isWanted func(principal string) bool
+	add      func(principal string) (goOn bool)
+}
+
+// scan finds the wanted people in no order, and all groups.
+func (r *roster) scan(s peopleScan) {
 	var queue []string
 	r.groups = map[string]bool{}
 	isWanted := func(principal string) bool {
-		switch {
-		case fsm.IsGroup(principal):
+		if fsm.IsGroup(principal) {
 			return principal != fsm.Everyone && !r.groups[principal]
-		case !strings.HasPrefix(principal, r.prefix):
-			return false
-		case principal <= after || w.endsBefore(principal) || isDecided[principal]:
-			return false
 		}
-		isDecided[principal] = text != "" && !match(principal) && !match(r.nameOf(principal))
-		return !isDecided[principal]
+		return s.isWanted(principal)
 	}
+	goesOn := true
 	add := func(principal string) bool {
 		switch {
 		case !isWanted(principal):
 		case fsm.IsGroup(principal):
 			r.groups[principal], queue = true, append(queue, principal)
 		default:
-			isDecided[principal] = w.offer(principal, struct{}{})
+			goesOn = s.add(principal)
 		}
-		return r.work.Spend(1)
+		return goesOn && r.work.Spend(1)
 	}
 	r.project.GranteesIn(r.tenant, isWanted)(add)
 	rpc.Map(r.project.GroupsIn(r.tenant, ""), convert.GroupName)(add)
-	for i := 0; i < len(queue) && r.work.Spend(nameSteps); i++ { // members are sorted, so only a part of each group is read
+	for i := 0; i < len(queue) && goesOn && r.work.Spend(nameSteps); i++ { // members are sorted, so only a part of each group is read
 		r.project.Members(queue[i], fsm.GroupPrefix)(func(member string) bool { return fsm.IsGroup(member) && add(member) })
-		r.project.Members(queue[i], after)(func(member string) bool { return !w.endsBefore(member) && add(member) })
+		r.project.Members(queue[i], s.after)(func(member string) bool { return !s.isPast(member) && add(member) })
 	}
-	return w.keys
+}
+
+// unlistedGroups are some of those whose members the caller may not see, or remit does not know.
+type unlistedGroups struct{ hidden, unresolved []string }
+
+func (r *roster) unlistedGroups() (u unlistedGroups) {
+	for _, group := range slices.Sorted(maps.Keys(r.groups)) {
+		if isHidden := r.project.HidesMembers(group); isHidden && len(u.hidden) < maxUnlisted {
+			u.hidden = append(u.hidden, group)
+		} else if !isHidden && !r.project.KnowsMembers(group) && len(u.unresolved) < maxUnlisted {
+			u.unresolved = append(u.unresolved, group)
+		}
+	}
+	return u
 }
 
 func (r *roster) describe(principal string) *accessv1.TenantPerson {
