@@ -14,6 +14,7 @@ import (
 type candidates struct {
 	sorted  []string
 	isLarge bool // so many that all principals of the project are examined instead
+	gaps    gaps // nil if they are unknown
 	bytes   int64
 }
 
@@ -34,12 +35,16 @@ func (l *HolderList) Result() any { return l.found }
 // Reuse adopts the Result of an identical list.
 func (l *HolderList) Reuse(result any) { l.found = result.(*candidates) }
 
-// candidatesAfter yields a superset of the principals that have an entry, in order, starting after the given one.
-func (l *holderPage) candidatesAfter(after string) iter.Seq[string] {
+func (l *holderPage) candidates() *candidates {
 	if l.found == nil {
 		l.found = l.findCandidates()
 	}
-	p, found := l.project, following(l.found.sorted, after, func(name string) string { return name })
+	return l.found
+}
+
+// candidatesAfter yields a superset of the principals that have an entry, in order, starting after the given one.
+func (l *holderPage) candidatesAfter(after string) iter.Seq[string] {
+	p, found := l.project, following(l.candidates().sorted, after, func(name string) string { return name })
 	if !l.found.isLarge {
 		return found
 	}
@@ -57,7 +62,8 @@ func (l *holderPage) findCandidates() *candidates {
 	named := slices.DeleteFunc(slices.Clone(l.users), func(user string) bool { return IsGroup(user) || (&Subject{Principal: user}).validate() != nil })
 	hasRoom := func() bool { return p.budget.Used()-start+SortSteps*len(all) < maxCandidateSteps && p.budget.Spend(1) }
 	expanded, needsUsers := map[string]bool{}, true
-	for _, clause := range append(l.placedClauses(), nil) {
+	survey := l.newGapSurvey()
+	for i, clause := range append(l.placedClauses(), nil) {
 		toEveryone, grantees := slices.ContainsFunc(clause, placedTerm.hasConditions), l.granteesOfAny(clause, needsUsers)
 		if clause == nil {
 			toEveryone, grantees = true, l.granteesOfPasses
@@ -66,8 +72,14 @@ func (l *holderPage) findCandidates() *candidates {
 			if !hasRoom() {
 				return &candidates{sorted: named, isLarge: true}
 			}
+			if clause == nil {
+				survey.notePass(g, t.Permission)
+			}
 			if !needsUsers && !IsGroup(g.Principal) || g.Principal == "" || !p.budget.Spend(HoldingSteps) || !p.givesOn(&AnyCondition, g.Principal, g.Pattern, t.Permission) {
 				continue
+			}
+			if i == 0 {
+				survey.noteGrant(g)
 			}
 			all[g.Principal], toEveryone = true, toEveryone || g.Principal == base.Everyone
 			if !needsUsers || !IsGroup(g.Principal) || expanded[g.Principal] || !l.Expand && !l.Below && l.isComplete(l.coverOf(g.Principal, l.URI)) {
@@ -92,6 +104,10 @@ func (l *holderPage) findCandidates() *candidates {
 	}
 	p.budget.Spend(SortSteps * len(all))
 	found := &candidates{sorted: slices.Sorted(maps.Keys(all))}
+	if survey != nil {
+		found.gaps = survey.gaps
+		found.bytes = survey.bytes
+	}
 	for _, name := range found.sorted {
 		found.bytes += int64(16 + len(name))
 	}
@@ -106,7 +122,8 @@ func (l *holderPage) stoppedWithEntries(toEveryone bool) iter.Seq[string] {
 	case p.resourceStops == nil:
 		return none
 	case toEveryone && l.Below && p.followsLinks(l.Subject.Parents):
-		return p.resourceStops.index.Principals("")
+		places := slices.Concat(l.checkedPlaces(l.URI), p.whole().AllOpen().inheritedFrom(l.URI, true, l.Subject.Parents))
+		return base.Mapped(p.stopsAround(l.URI, places), func(stop ResourceStop) string { return stop.Principal })
 	case l.Subject.OnConditions || slices.ContainsFunc(l.clauses, func(c Clause) bool { return len(c) > 1 }):
 		return base.Mapped(p.stopsAround(l.URI, l.checkedPlaces(l.URI)), func(stop ResourceStop) string { return stop.Principal })
 	}
@@ -143,7 +160,9 @@ func (l *holderPage) granteesOf(t Term, at string, withUsers bool) iter.Seq[inde
 		return index.Grant{}
 	})
 	heirs := Heirs(uri, l.Subject.Parents, t.Permission)
-	inherited := p.InheritedGrantees(Inheritance{URI: uri, Requested: l.Subject.Parents, Below: below, Heirs: heirs}, Grantee{})
+	// With below, near has the grants that pass from one part of the subtree to another.
+	inheritance := Inheritance{URI: uri, Requested: l.Subject.Parents, Below: below, FromOutside: below, Heirs: heirs}
+	inherited := p.InheritedGrantees(inheritance, Grantee{})
 	if closed := p.ClosedAbove(uri); t.Permission == nil && closed != "" && l.hasRequirements() { // which can be checked above it
 		near = base.Chained(near, l.inheritedAbove(closed))
 	}

@@ -121,6 +121,9 @@ func (l *holderPage) stepsOf(principal, from, after string, yield func(HolderSte
 			continue
 		}
 		access := l.accessOf(l.subject(principal, part))
+		if part == otherPart && !l.narrowToGaps(access, principal) {
+			continue
+		}
 		for place, h := range l.entries(access, after) {
 			step := HolderStep{Place: principal + "\n" + part + "\n" + place}
 			if h != nil && (part == ownPart || !l.isCovered(access, h)) {

@@ -11,9 +11,20 @@ import (
 // passLinks returns the links with a pass on which access to the list's resource can depend or, with Below, access to anything in its
 // subtree.
 func (l *holderPage) passLinks() []Link {
+	if l.withPass == nil && l.project.links.HasPasses() {
+		l.withPass = slices.DeleteFunc(l.limitedLinks(), func(link Link) bool {
+			_, hasPass := link.Limits.Pass()
+			return !hasPass
+		})
+	}
+	return l.withPass
+}
+
+// limitedLinks is passLinks for any limits. It is nil only if the project has none.
+func (l *holderPage) limitedLinks() []Link {
 	p := l.project.whole()
-	if l.withPass != nil || !p.links.HasPasses() {
-		return l.withPass
+	if !p.links.HasLimited() {
+		return nil
 	}
 	all, places, seen := []Link{}, l.checkedPlaces(l.URI), map[string]bool{}
 	if l.Below {
@@ -29,11 +40,7 @@ func (l *holderPage) passLinks() []Link {
 			all = slices.AppendSeq(all, p.links.Of(place))
 		}
 	}
-	l.withPass = slices.DeleteFunc(all, func(link Link) bool {
-		_, hasPass := link.Limits.Pass()
-		return !hasPass || p.isHidden(link.Limits)
-	})
-	return l.withPass
+	return slices.DeleteFunc(all, func(link Link) bool { return link.Limits.IsZero() || p.isHidden(link.Limits) })
 }
 
 // granteesOfPasses yields the grants that may give the pass of one of the passLinks, each with the pass as a term.

@@ -234,6 +234,9 @@ func (r *Redaction) MayRead(uri string) bool {
 	return may
 }
 
+// mayRead reports whether the project's redaction, if it has one, hides nothing on or below a resource.
+func (p *Project) mayRead(uri string) bool { return p.redaction == nil || p.redaction.MayRead(uri) }
+
 // Hides reports whether a source is redacted. It is for a list that has to count such sources, but may not show them.
 func (r *Redaction) Hides(by Source) bool {
 	return len(by.Links) > 0 && r.hides(by.Links[len(by.Links)-1].Parent)

@@ -28,7 +28,9 @@ type heirSearch struct {
 func (d *Descendants) findHeirs(p *Project) *descendants {
 	search := heirSearch{descent{project: p, uri: d.URI, requested: d.Subject.Parents, most: maxSurveyed}, d.Wanted}
 	found, ok := search.fromGrantsNear(d.URI)
-	if ok && search.mayInheritFromOutside() {
+	if ok && !p.mayRead("/") {
+		found, ok = search.withAllFromOutside(found)
+	} else if ok && search.mayInheritFromOutside() {
 		found, ok = search.fromGrantsNear("/")
 	}
 	if ok {
@@ -51,7 +53,7 @@ func (s *heirSearch) fromGrantsNear(uri string) (found []string, ok bool) {
 	for grant := range p.grants.ByPattern(uri, true, p.mayGive(s.wanted), index.Grant{}) {
 		kept := 0
 		isNew := len(patterns) == 0 || patterns[len(patterns)-1] != grant.Pattern
-		if isNew && p.givesOn(&AnyCondition, grant.Principal, grant.Pattern, s.wanted) {
+		if isNew && eval.Overlaps(grant.Pattern, uri) && p.givesOn(&AnyCondition, grant.Principal, grant.Pattern, s.wanted) {
 			patterns = append(patterns, grant.Pattern)
 			kept = len(grant.Pattern)
 		}
@@ -78,6 +80,28 @@ func (s *heirSearch) mayInheritFromOutside() bool {
 		}
 	}
 	return false
+}
+
+// withAllFromOutside adds the resources that inherit anything through a stored link that leaves the subtree. It is for a redacted list,
+// whose cost and whose flag must not depend on the hidden grants.
+func (s *heirSearch) withAllFromOutside(found []string) (all []string, ok bool) {
+	p := s.project
+	if ViewOf(p).IsLinkedBelow(eval.Parent(s.uri), "") {
+		return nil, false
+	}
+	var leaving []string
+	for link := range p.links.From(s.uri, Link{}) {
+		kept := 0
+		if !index.Covers(s.uri, link.Parent) {
+			leaving = append(leaving, link.Child)
+			kept = len(link.Child)
+		}
+		if !s.goesOn(kept) {
+			return nil, false
+		}
+	}
+	below, ok := p.graph(nil).Descendants(leaving, s.goesOn)
+	return slices.Concat(found, leaving, below), ok
 }
 
 // withLinkedBelow returns the linked resources of the subtree that are on or below some resources. A descent omits many of those below,

@@ -69,6 +69,38 @@ func (p *Project) ancestorsOutside(uris []string, requested *RequestLinks, group
 	return all, true
 }
 
+// fewGrants are read wherever they are, and so are all grants if they can be in more than maxPlaces.
+const fewGrants, maxPlaces = 32, 16
+
+// placesOfGrants returns the resources on, above or below which the grants are that some subtrees can inherit. Everyone, or a support
+// group, can have grants in all tenants. So it finds the links that leave the subtrees, unless reading all grants is less work.
+func (p *Project) placesOfGrants(holders, uris []string, requested *RequestLinks, wanted index.Wanted) []string {
+	for most := fewGrants; !slices.Contains(uris, "/") && most <= maxLookedPerPage && p.haveMoreGrants(holders, wanted, most); most *= 4 {
+		outside, ok := p.ancestorsOutside(uris, requested, most/linksPerMembership)
+		if !ok {
+			continue
+		}
+		if places := eval.SortPaths(append(outside, uris...), p.budget); len(places) <= maxPlaces {
+			return places
+		}
+		break
+	}
+	return []string{"/"}
+}
+
+// haveMoreGrants reports whether a walk through the wanted grants of some holders stops at more than so many.
+func (p *Project) haveMoreGrants(holders []string, wanted index.Wanted, than int) bool {
+	for _, holder := range holders {
+		for range p.grantsOf(holder).HeldBelow(holder, "/", wanted, "") {
+			than--
+			if than < 0 || !p.budget.Spend(1) {
+				return than < 0
+			}
+		}
+	}
+	return false
+}
+
 // An Inheritance selects the grants that a resource inherits through links.
 type Inheritance struct {
 	URI       string // canonical
@@ -99,11 +131,9 @@ func (p *Project) InheritedGrantees(in Inheritance, after Grantee) iter.Seq[Gran
 	}
 }
 
-// inheriting yields the resources whose inherited grants a list examines. A redacted list skips none: whether it says that it is redacted
-// must not depend on the hidden grants.
+// inheriting yields the resources whose inherited grants a list examines.
 func (p *Project) inheriting(in *Inheritance, after string) iter.Seq[string] {
-	isRedacted := p.redaction != nil && !p.redaction.MayRead("/")
-	if in.Heirs == nil || !in.Below || isRedacted {
+	if in.Heirs == nil || !in.Below || !p.mayRead(in.URI) {
 		return p.LinkedWithin(in.URI, in.Requested, after)
 	}
 	return in.Heirs.After(p, after)
@@ -252,13 +282,16 @@ func (d *Descendants) find(p *Project) *descendants {
 	}
 	linked := d.Subject.Parents.children()
 	patterns, rules := slices.Clone(linked), p.evaluator(&d.Subject)
-	for holder := range p.holdersIn(d.Subject, d.URI).names {
-		for pattern, value := range p.grantsOf(holder).Held(holder, "") {
-			if !search.goesOn(0) {
-				return &descendants{}
-			}
-			if rules.Gives(packed.Set(value), d.Wanted.target()) {
-				patterns = append(patterns, pattern)
+	holders, mayGive := slices.Collect(p.holdersIn(d.Subject, d.URI).names), p.mayGive(d.Wanted)
+	for _, place := range p.placesOfGrants(holders, []string{d.URI}, d.Subject.Parents, mayGive) {
+		for _, holder := range holders {
+			for pattern, value := range p.grantsOf(holder).HeldBelow(holder, place, mayGive, "") {
+				if !search.goesOn(0) {
+					return &descendants{}
+				}
+				if rules.Gives(packed.Set(value), d.Wanted.target()) {
+					patterns = append(patterns, pattern)
+				}
 			}
 		}
 	}

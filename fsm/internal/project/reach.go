@@ -96,6 +96,9 @@ func (p *Project) ReachUsing(
 			others = append(others, uri)
 		}
 	}
+	if len(linked) > 0 {
+		r.places = p.placesOfGrants(r.holders, uris, nil, nil)
+	}
 	var all [][]string
 	for i, uri := range slices.Concat(linked, others) {
 		isWhole, err := r.search(uri, i < len(linked))
@@ -121,6 +124,7 @@ func (p *Project) ReachUsing(
 type reach struct {
 	project  *Project
 	holders  []string
+	places   []string // of the grants from which a descent starts
 	wanted   *Permission
 	classify Classifier
 	classes  map[string]int // by the value of a grant
@@ -132,7 +136,7 @@ type reach struct {
 	aside   []index.Grant // those that can matter only through links
 }
 
-// search finds the patterns for a subtree, and reports whether they are those of the whole project.
+// search finds the patterns for a subtree, and reports whether they are those of all subtrees.
 func (r *reach) search(uri string, hasLinksBelow bool) (isWhole bool, err error) {
 	p := r.project
 	if r.patterns = nil; hasLinksBelow {
@@ -148,7 +152,7 @@ func (r *reach) search(uri string, hasLinksBelow bool) (isWhole bool, err error)
 		}
 	}
 	r.patterns = nil
-	r.addGrants(uri, func() bool { return p.budget.Spend(LookSteps) })
+	r.addGrants([]string{uri}, func() bool { return p.budget.Spend(LookSteps) })
 	return false, r.addLinked(uri)
 }
 
@@ -199,20 +203,22 @@ func (r *reach) add(pattern, value string) (isKept bool) {
 	return class >= 0
 }
 
-// addGrants adds the grants that apply to a subtree by their path, and omits most of those that are below others.
-func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
+// addGrants adds the grants that apply to some subtrees by their path, and omits most of those that are below others.
+func (r *reach) addGrants(uris []string, goesOn func() bool) (ok bool) {
 	p := r.project
-	for _, holder := range r.holders {
-		for pattern, value := range p.grantsOf(holder).HeldBelow(holder, uri, nil, "") {
-			if !goesOn() {
-				return false
-			}
-			switch {
-			case !r.add(pattern, value), r.used == nil:
-			case r.matters(pattern):
-				r.used(holder, pattern)
-			case p.links != nil:
-				r.aside = append(r.aside, index.Grant{Principal: holder, Pattern: pattern})
+	for _, uri := range uris {
+		for _, holder := range r.holders {
+			for pattern, value := range p.grantsOf(holder).HeldBelow(holder, uri, nil, "") {
+				if !goesOn() {
+					return false
+				}
+				switch {
+				case !r.add(pattern, value), r.used == nil:
+				case r.matters(pattern):
+					r.used(holder, pattern)
+				case p.links != nil:
+					r.aside = append(r.aside, index.Grant{Principal: holder, Pattern: pattern})
+				}
 			}
 		}
 	}
@@ -229,10 +235,10 @@ func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
 	return true
 }
 
-// descend adds all grants, and what inherits them, unless their class is skipped.
+// descend adds the grants of its places, and what inherits them, unless their class is skipped.
 func (r *reach) descend(d *descent, skipped []int) (ok bool) {
 	r.aside = nil
-	ok = r.addGrants("/", func() bool { return d.goesOn(0) })
+	ok = r.addGrants(r.places, func() bool { return d.goesOn(0) })
 	inherits := false
 	for class := 0; ok && class < len(r.patterns); class++ {
 		if slices.Contains(skipped, class) {

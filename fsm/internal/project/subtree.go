@@ -140,7 +140,7 @@ func (p *Project) survey(uri string, most int) *survey {
 		}
 	}
 	slices.SortFunc(found.groups, func(a, b *Group) int { return strings.Compare(order.key(a.Name), order.key(b.Name)) })
-	if !principals[base.Everyone] {
+	if !principals[base.Everyone] || p.HidesMembers(base.Everyone) { // a tenant is not told who is stopped in others
 		found.stopped, found.knowsStopped = s.stoppedAmong(found.principals)
 	}
 	found.bytes = surveyBytes + entryBytes*int64(len(items)+len(found.groups))
