@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"time"
 
@@ -22,6 +23,7 @@ type settings struct {
 	dir                  string // of the running section
 	keep                 string
 	shapes               string
+	calls                *regexp.Regexp
 
 	rounds        int
 	slice         time.Duration
@@ -67,6 +69,7 @@ var sections = []section{
 	{"policies", "Policy files", measurePolicies, 40_000},
 	{"commands", "Commands that find little", measureCommands, 200_000},
 	{"scopes", "Tenants in one project", measureScopes, 0},
+	{"reads", "How reads grow", measureReads, 0},
 	{"split", "Splitting a permission", measureSplit, 1_000_000},
 	{"large", "A large data set", measureLarge, 10_000_000},
 	{"reload", "Memory while a node replaces its data", measureReload, 10_000_000},
@@ -89,6 +92,8 @@ func main() {
 	flag.IntVar(&s.grants, "grants", 0, "grants in the data set (the default depends on the section)")
 	flag.IntVar(&s.tenants, "tenants", 100_000, "scopes and split: tenants in the large project")
 	flag.StringVar(&s.shapes, "shapes", "", "policies: the `kinds` of records, separated by commas (default: all)")
+	s.calls = regexp.MustCompile("")
+	flag.TextVar(s.calls, "calls", s.calls, "reads: a `regexp` for the names of the calls (default: all)")
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d concurrent calls", streamsAtATime))
 	flag.BoolVar(&s.smoke, "smoke", false, "only test that the benchmarks work, at tiny sizes")
