@@ -19,7 +19,7 @@ func TestMappingBulk(t *testing.T) {
 	if records == 0 || os.Getenv("REMIT_TEST_AGAINST") == "" {
 		t.Skip("run make bench-sync")
 	}
-	var loads, updates [2]bulkCost
+	var loads, updates, deletions [2]bulkCost
 	var denials pairedSamples
 	var imported bulkCost
 	files := t.TempDir()
@@ -27,13 +27,15 @@ func TestMappingBulk(t *testing.T) {
 		b := newBulkRig(t, records, "")
 		loads[1] = b.load()
 		b.export(files)
-		updates[1], denials[1] = b.update()
+		updates[1], denials[1] = b.update("editor")
+		deletions[1] = b.deleteSpace()
 	})
 	t.Run("import", func(t *testing.T) { imported = newBulkRig(t, 0, "").importFrom(files) })
 	t.Run("release", func(t *testing.T) {
 		b := newBulkRig(t, records, os.Getenv("REMIT_TEST_AGAINST"))
 		loads[0] = b.load()
-		updates[0], denials[0] = b.update()
+		updates[0], denials[0] = b.update("editor")
+		deletions[0] = b.deleteSpace()
 	})
 	if len(denials[0]) == 0 || len(denials[1]) == 0 {
 		return
@@ -44,6 +46,8 @@ func TestMappingBulk(t *testing.T) {
 	printBulkCosts(fmt.Sprintf("An update of %d rows in one tenant", records/10), updates, records/10)
 	denials.printMedian("commit to denial in other tenants meanwhile, median in ms")
 	denials.printQuantile("the same, p99", 0.99)
+	pages := spacePages(records / 10)
+	printBulkCosts(fmt.Sprintf("Deleting a space of %d linked pages", pages), deletions, pages)
 }
 
 // A bulkRig has the tables of TestMappingSpeed, and the mapping's SQL, relay and nodes of one version.
@@ -133,10 +137,10 @@ func (b bulkRig) importFrom(dir string) bulkCost {
 
 // update changes the role of a tenth of the records, and removes members of other tenants until that is delivered. It also returns how
 // many milliseconds each removal has taken.
-func (b bulkRig) update() (cost bulkCost, denials []float64) {
+func (b bulkRig) update(role string) (cost bulkCost, denials []float64) {
 	const remove = `DELETE FROM members WHERE id = id($1) RETURNING user_id, '/ws/' || ws || '/root'`
 	b.exec(`VACUUM ANALYZE`)
-	b.exec(`UPDATE shares SET role = 'editor' WHERE ws = id(100)`)
+	b.exec(`UPDATE shares SET role = $1 WHERE ws = id(100)`, role)
 	cost = b.measure(func() {
 		for len(denials)%10 > 0 || b.isPending() {
 			b.removed++
@@ -145,6 +149,28 @@ func (b bulkRig) update() (cost bulkCost, denials []float64) {
 	})
 	b.t.Logf("%d denials, median %.0f ms", len(denials), slices.Sorted(slices.Values(denials))[len(denials)/2])
 	return cost, denials
+}
+
+func spacePages(tenth int) int { return tenth * 9 / 10 }
+
+// deleteSpace adds a tree of pages to the largest tenant, and deletes it in one transaction. It measures from that commit until another
+// member of the tenant no longer has to wait.
+func (b bulkRig) deleteSpace() bulkCost {
+	const mustWait = `SELECT revoking FROM remit_sync.freshness('/ws/' || id(0), 'user:' || id(100), '',
+		jsonb_build_object('snapshot', pg_current_snapshot(), 'own', true)::text)`
+	pages := spacePages(b.tenth)
+	b.exec(`INSERT INTO folders SELECT id(-n), id(0), CASE WHEN n > 1 THEN id(-(n + 8) / 10) END, false FROM generate_series(1, $1::int) n`, pages)
+	b.catchUp()
+	b.exec(`VACUUM ANALYZE`)
+	b.exec(`DELETE FROM folders WHERE id IN (SELECT id(-n) FROM generate_series(1, $1::int) n)`, pages)
+	if b.value(mustWait) != "true" {
+		b.t.Fatal("the deletion does not concern the other member")
+	}
+	return b.measure(func() {
+		must(b.t, harness.Until(b.t.Context(), 20*time.Minute, 50*time.Millisecond, "the member still waits", func() (bool, error) {
+			return b.value(mustWait) == "false", nil
+		}))
+	})
 }
 
 func printBulkCosts(title string, costs [2]bulkCost, rows int) {
