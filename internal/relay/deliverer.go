@@ -3,8 +3,6 @@ package relay
 import (
 	"context"
 	"log/slog"
-	"slices"
-	"time"
 
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
@@ -54,17 +52,13 @@ func newDeliverer(t *term) *deliverer {
 	}
 }
 
-// deliver sends the records that the picker chooses, after the commit of a round's outcome.
-func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen view, outcome *store.Outcome) ([]*ledger.Dirty, error) {
-	records, holds, err := d.picker.pick(ctx, round, seen, outcome)
-	if err != nil {
-		return nil, err
+// plan turns the picker's choice into changes, and sends nothing yet.
+func (d *deliverer) plan(ctx context.Context, c *choice) (*transfer, error) {
+	if c.settlesLinked {
+		d.progress.Linked = nil
 	}
-	if slices.ContainsFunc(records, isSlowBulk) { // even if they are of an earlier round
-		round.NoteYield(schedule.ChangedRecords)
-	}
-	batch := delivery.NewBatch(d.mapping, d.withoutUnreleased(records), seen.now)
-	batch.Hold(holds)
+	batch := delivery.NewBatch(d.mapping, d.withoutUnreleased(c.records), c.basis.seen.now)
+	batch.Hold(c.holds)
 	if err := d.planRoles(ctx, batch); err != nil {
 		return nil, err
 	}
@@ -72,7 +66,7 @@ func (d *deliverer) deliver(ctx context.Context, round *schedule.Round, seen vie
 	if err := d.planClaims(ctx, batch); err != nil {
 		return nil, err
 	}
-	return records, d.send(ctx, round, batch)
+	return &transfer{choice: c, batch: batch}, nil
 }
 
 // withoutUnreleased returns the records that may be sent. During a load, one outside the stored patterns can still be somebody else's, so it
@@ -143,43 +137,4 @@ func (d *deliverer) planClaims(ctx context.Context, batch *delivery.Batch) error
 		}
 	}
 	return nil
-}
-
-// send makes calls until nothing of the batch is left to send, or until it yields to the next round.
-func (d *deliverer) send(ctx context.Context, round *schedule.Round, batch *delivery.Batch) (err error) {
-	began := time.Now()
-	var latest remote.Result
-	for {
-		call := batch.NextCall(*d.callWeight)
-		if len(call) == 0 {
-			break
-		}
-		if batch.ShouldYield(time.Since(began)) {
-			round.NoteMore()
-			break
-		}
-		latest, err = d.sendCall(ctx, call)
-		if err != nil {
-			return err
-		}
-		if latest.Rejection == nil {
-			continue
-		}
-		if err := d.handleRejection(ctx, round, batch, call, latest.Rejection); err != nil {
-			return err
-		}
-	}
-	if latest.Rejection != nil { // moving the cursor keeps a delayed duplicate of that call from being applied
-		return d.sender.Advance(ctx, d.writer.Round())
-	}
-	return nil
-}
-
-func (d *deliverer) sendCall(ctx context.Context, call delivery.Call) (remote.Result, error) {
-	began := time.Now()
-	d.journal.NoteSent(call.Sent())
-	result, err := d.sender.Send(ctx, d.writer.Round(), call.Requests())
-	*d.callWeight = call.NextWeight(*d.callWeight, time.Since(began))
-	call.Finish(result.Applied)
-	return result, err
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // handleRejection changes a batch so that its next call gets further.
-func (d *deliverer) handleRejection(ctx context.Context, round *schedule.Round, batch *delivery.Batch, call delivery.Call, cause error) error {
-	r := batch.Reject(call, cause)
+func (d *deliverer) handleRejection(ctx context.Context, round *schedule.Round, t *transfer, call delivery.Call, cause error) error {
+	r := t.batch.Reject(call, cause)
 	switch r.Remedy {
 	case delivery.SendLess:
 	case delivery.GiveUp:
@@ -25,9 +25,9 @@ func (d *deliverer) handleRejection(ctx context.Context, round *schedule.Round, 
 		r.Culprit.Item.PostponeAddition()
 		round.NoteMore()
 	case delivery.CheckRename:
-		return d.finishUnlessRenamed(ctx, round, batch, r)
+		return d.finishUnlessRenamed(ctx, round, t, r)
 	case delivery.RetryLater:
-		return d.retryLater(ctx, round, batch, r.Alike, r.Message)
+		return d.retryLater(ctx, round, t, r.Alike, r.Message)
 	}
 	return nil
 }
@@ -35,7 +35,7 @@ func (d *deliverer) handleRejection(ctx context.Context, round *schedule.Round, 
 const maxRenameChecks = 100
 
 // finishUnlessRenamed takes a call for each grant, so it leaves all but the first ones to the next rejection.
-func (d *deliverer) finishUnlessRenamed(ctx context.Context, round *schedule.Round, batch *delivery.Batch, r delivery.Rejection) error {
+func (d *deliverer) finishUnlessRenamed(ctx context.Context, round *schedule.Round, t *transfer, r delivery.Rejection) error {
 	for _, it := range r.Alike[:min(len(r.Alike), maxRenameChecks)] {
 		name, err := d.renamedTo(ctx, it.Record.Record)
 		if err != nil {
@@ -43,7 +43,7 @@ func (d *deliverer) finishUnlessRenamed(ctx context.Context, round *schedule.Rou
 		}
 		if name != "" {
 			message := fmt.Sprintf("%s, and may have been renamed to %q: revoke that grant, or change the mapping", r.Message, name)
-			return d.retryLater(ctx, round, batch, []*delivery.Item{it}, message)
+			return d.retryLater(ctx, round, t, []*delivery.Item{it}, message)
 		}
 		delivery.Half{Item: it, Revokes: r.Culprit.Revokes}.Finish()
 	}
@@ -59,7 +59,7 @@ func (d *deliverer) renamedTo(ctx context.Context, gone planner.Record) (string,
 }
 
 // retryLater leaves some records dirty with their error. The round had counted on their revocations, so it now holds their tenants.
-func (d *deliverer) retryLater(ctx context.Context, round *schedule.Round, batch *delivery.Batch, items []*delivery.Item, message string) error {
+func (d *deliverer) retryLater(ctx context.Context, round *schedule.Round, t *transfer, items []*delivery.Item, message string) error {
 	var missing delivery.MissingRevocations
 	for _, it := range items {
 		it.MoveToRejectedLane(message)
@@ -72,8 +72,8 @@ func (d *deliverer) retryLater(ctx context.Context, round *schedule.Round, batch
 	if first.Attempts == 2 { // the first attempt can precede a role or group that it needs
 		d.logger.Error("remit rejects a record: remit sync status shows its row", "record", first.Record.String(), "error", first.Error)
 	}
-	holds, err := d.picker.withLinked(ctx, missing.Holds())
-	if hasPostponed := batch.Hold(holds); hasPostponed { // the next round can tell whom they really concern
+	holds, err := d.picker.withLinked(ctx, missing.Holds(), t.basis.linkedByOthers)
+	if hasPostponed := t.batch.Hold(holds); hasPostponed { // the next round can tell whom they really concern
 		round.NoteMore()
 	}
 	return err

@@ -60,7 +60,8 @@ func (t *term) step(ctx context.Context) error {
 	return t.checkCursor(ctx, now)
 }
 
-// runRound evaluates some rows in one snapshot, commits the ledger with the dirty records, and only then delivers some of these.
+// runRound evaluates some rows in one snapshot, commits the ledger with the dirty records, and only then delivers some of these. Meanwhile,
+// it delivers what an earlier round has postponed: see pipeline.go.
 func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.release(ctx, round); err != nil {
 		return err
@@ -71,10 +72,12 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	}
 	var e *evaluation
 	var seen view
-	err = t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) error {
-		seen = view{visibility: snapshot.Visibility, now: snapshot.Now}
-		e = newEvaluation(t, round, snapshot)
-		return e.run(ctx, t.withholding.WithUnchecked(observed, round.Budget))
+	earlier, err := t.planPostponedDuring(ctx, round, func() error {
+		return t.config.Database.InSnapshot(ctx, func(snapshot *store.Snapshot) error {
+			seen = view{visibility: snapshot.Visibility, now: snapshot.Now}
+			e = newEvaluation(t, round, snapshot)
+			return e.run(ctx, t.withholding.WithUnchecked(observed, round.Budget))
+		})
 	})
 	if err != nil {
 		return err
@@ -93,15 +96,43 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	outcome.Released = released
 	t.auditor.noteDirty(outcome.Dirty)
 	round.NoteYield(e.yield(outcome))
-	isIdle, err := t.commit(ctx, outcome, seen)
-	if err != nil || isIdle {
+	var isIdle bool
+	err = t.deliverDuring(ctx, round, earlier, outcome.Dirty, func() (err error) {
+		isIdle, err = t.commit(ctx, outcome, seen)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	records, err := t.deliverer.deliver(ctx, round, seen, outcome)
-	if err != nil || len(records) == 0 {
+	latest := newPickBasis(t, seen, outcome)
+	t.postponeBulk(round, latest)
+	if isIdle {
+		return nil
+	}
+	return t.deliver(ctx, round, latest)
+}
+
+// deliver follows the round's commit.
+func (t *term) deliver(ctx context.Context, round *schedule.Round, latest *pickBasis) error {
+	chosen, err := t.deliverer.picker.pick(ctx, round, latest)
+	if err != nil {
 		return err
 	}
-	return t.acknowledge(ctx, round, records)
+	own, err := t.deliverer.plan(ctx, chosen)
+	if err != nil {
+		return err
+	}
+	t.deliverer.start(ctx, own)
+	return t.complete(ctx, round, own)
+}
+
+// complete sends the rest of a started transfer, and acknowledges its records.
+func (t *term) complete(ctx context.Context, round *schedule.Round, started *transfer) error {
+	err := t.deliverer.finish(ctx, round, started)
+	if err != nil || len(started.records) == 0 {
+		return err
+	}
+	return t.acknowledge(ctx, round, started.records)
 }
 
 // observe returns the next page of an audit.

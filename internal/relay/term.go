@@ -45,6 +45,8 @@ type term struct {
 	registrar *registrar
 	auditor   *auditor
 	deliverer *deliverer
+	// postponed is that of the latest committed round while a delivery is postponed, and otherwise nil.
+	postponed *pickBasis
 
 	// comparedTypes are those that progress.TypeConflicts is about.
 	comparedTypes *api.Types

@@ -11,7 +11,7 @@ type Limits [ledger.RejectedLane]int
 // LimitsFor leaves out the load lane while a load has not been released.
 func LimitsFor(round *schedule.Round, isLoading bool) Limits {
 	limits := Limits{ledger.SmallLane: 2 * schedule.RoundMarkers}
-	if round.Kind == schedule.Brief {
+	if !round.DeliversBulk() {
 		return limits
 	}
 	limits[ledger.BulkLane] = round.Budget
@@ -32,7 +32,7 @@ type Queue struct {
 // Advance moves past the records that a read has returned, and tells the round what is left. It asks for another read if this one started
 // after the last tenant with bulk work.
 func (q *Queue) Advance(round *schedule.Round, limits Limits, taken []*ledger.Dirty) (readAgain bool) {
-	if round.Kind == schedule.Brief {
+	if !round.DeliversBulk() {
 		return false
 	}
 	skippedTenants := q.NextTenant != ""

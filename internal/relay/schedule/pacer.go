@@ -8,7 +8,7 @@ const (
 	// Tick is the interval of retries, and of rounds without markers, which notice changes of the catalog.
 	Tick = 500 * time.Millisecond
 	// RoundTime is what a round with bulk work should take, because the next revocation waits for it to end.
-	RoundTime     = 60 * time.Millisecond
+	RoundTime     = 70 * time.Millisecond
 	loadRoundTime = 500 * time.Millisecond
 	// repairPatience is how long a repair gives way to other bulk work.
 	repairPatience = 4 * Tick
@@ -20,7 +20,7 @@ const (
 	// usualBudget is the limit outside a load, because a short round without much work says little about the next one.
 	usualBudget = 500
 	// changeBudget is the limit for a bulk change, in which each row can need both a revocation and an addition.
-	changeBudget = 300
+	changeBudget = 400
 	MaxBudget    = 5000
 	// fewRetries is the budget for retries while they fail one by one, since each rejection takes a call.
 	fewRetries = 25
@@ -45,6 +45,7 @@ type Round struct {
 	Began  time.Time
 
 	hasMore, hasLoad, hasBacklog bool
+	postponesBulk                bool
 	yield                        Yield
 }
 
@@ -68,6 +69,18 @@ func (r *Round) NoteLoad() { r.hasLoad = true }
 
 // HasLoad reports whether a step has called NoteLoad.
 func (r *Round) HasLoad() bool { return r.hasLoad }
+
+// Join takes over the work that a concurrent step has reported to a copy of the round.
+func (r *Round) Join(fork *Round) {
+	r.hasMore = r.hasMore || fork.hasMore
+	r.hasLoad = r.hasLoad || fork.hasLoad
+}
+
+// PostponeBulk limits the round's further deliveries to the small lane.
+func (r *Round) PostponeBulk() { r.postponesBulk = true }
+
+// DeliversBulk reports whether a delivery takes more than the small lane.
+func (r *Round) DeliversBulk() bool { return r.Kind != Brief && !r.postponesBulk }
 
 // A Yield says how far a round's bulk work has led. The less, the cheaper each marker is.
 type Yield int

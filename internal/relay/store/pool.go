@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// minConnections leaves two for the relay while two scrapes read its status.
-	minConnections = 4
+	// minConnections leaves three for the relay while two scrapes read its status.
+	minConnections = 5
 	// maxConnectionAge makes connections follow an address that has moved to another server.
 	maxConnectionAge = 30 * time.Second
 )

@@ -491,8 +491,8 @@ var plantedBugs = []plantedBug{
 	{
 		name:      "a user is held by other users",
 		file:      "relay/picker.go",
-		right:     `Exempt(records, free,`,
-		wrong:     `Exempt(records, free[:0],`,
+		right:     `Exempt(c.records, free,`,
+		wrong:     `Exempt(c.records, free[:0],`,
 		scenarios: "another user's grant",
 		finding:   findsHeld,
 	},

@@ -47,6 +47,8 @@ func TestMapping(t *testing.T) {
 		"restored groups":         (*mappingRig).testRestoredGroups,
 		"moved grants":            (*mappingRig).testMovedGrants,
 		"late roles":              (*mappingRig).testLateRoles,
+		"shifted records":         (*mappingRig).testShiftedRecords,
+		"bulk additions wait":     (*mappingRig).testBulkAdditionsWait,
 		"late groups":             (*mappingRig).testLateGroups,
 		"configuration":           (*mappingRig).testConfiguration,
 		"framework URLs":          (*mappingRig).testFrameworkURLs,
