@@ -52,7 +52,7 @@ func newDeliverer(t *term) *deliverer {
 	}
 }
 
-// plan turns the picker's choice into changes, and sends nothing yet.
+// plan turns the picker's choice into changes, and sends nothing yet. It also notes what the picker has found out about linked tenants.
 func (d *deliverer) plan(ctx context.Context, c *choice) (*transfer, error) {
 	if c.settlesLinked {
 		d.progress.Linked = nil

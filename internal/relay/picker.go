@@ -48,6 +48,8 @@ type pickBasis struct {
 	outcome *store.Outcome
 	// mayHaveMarkers means that its snapshot can have markers that no round has evaluated.
 	mayHaveMarkers bool
+	// hasBacklog means that it has left small transactions.
+	hasBacklog bool
 	// These are those of the progress.
 	isLoading, mayHaveUnknownAccess, hasUntrackedRevocations bool
 	linked                                                   ledger.Linked
@@ -56,11 +58,12 @@ type pickBasis struct {
 }
 
 // newPickBasis follows the round's commit.
-func newPickBasis(t *term, seen view, outcome *store.Outcome) *pickBasis {
+func newPickBasis(t *term, round *schedule.Round, seen view, outcome *store.Outcome) *pickBasis {
 	basis := &pickBasis{
 		seen:                    seen,
 		outcome:                 outcome,
 		mayHaveMarkers:          t.backlog.MayHaveMarkersIn(seen.visibility),
+		hasBacklog:              round.HasBacklog(),
 		isLoading:               t.progress.Load != nil,
 		mayHaveUnknownAccess:    t.progress.MayHaveUnknownAccess(),
 		hasUntrackedRevocations: t.progress.HasUntrackedRevocations(),
@@ -183,7 +186,7 @@ func (p *picker) take(
 // findHolds holds the tenants that may still lack a revocation after the chosen ones. If remit then rejects one of these, retryLater holds
 // its tenant too.
 //
-// It runs after the round's commit, which has deleted the evaluated markers and added the dirty records. The snapshot is closed by then, so
+// It runs after the commit of the basis, which has deleted the evaluated markers and added the dirty records. The snapshot is closed by then, so
 // its transaction IDs select the markers that it had.
 func (p *picker) findHolds(ctx context.Context, c *choice) error {
 	if c.basis.hasUntrackedRevocations {
@@ -237,7 +240,7 @@ func (p *picker) withMappedLinks(ctx context.Context, holds delivery.Holds) (del
 // are waiting then, and the backlog's end releases their additions more cheaply.
 func (p *picker) exemptUsers(ctx context.Context, round *schedule.Round, due []*ledger.Dirty, c *choice) error {
 	var unpicked []*ledger.Dirty
-	if !round.HasBacklog() {
+	if !c.basis.hasBacklog {
 		unpicked = besides(c.records, slices.Concat(due, p.recent.Records()))
 	}
 	own, err := p.db.ReadDirtyOf(ctx, c.heldUsers(unpicked))

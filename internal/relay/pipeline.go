@@ -16,22 +16,46 @@ import (
 //	rows of this round:      evaluate | commit |
 //	records of the previous: pick     | send   | acknowledge
 //
-// Records are never picked during a commit, and always on the basis of the latest one. So the holds are those that a delivery at the end of
-// the previous round would have had.
+// Records are never picked during a commit, and always on the basis of the latest one. So a postponed delivery is like a second delivery at
+// the end of the previous round.
 
 // postponeBulk follows a round's commit.
 func (t *term) postponeBulk(round *schedule.Round, latest *pickBasis) {
-	if round.HasMore() && slices.ContainsFunc(latest.outcome.Dirty, isBulk) {
-		round.PostponeBulk()
+	if t.postponed != nil { // an older basis would miss the markers in the snapshot of this brief round
 		t.postponed = latest
-	} else if t.postponed != nil { // a brief round has come between
+		return
+	}
+	dirty := latest.outcome.Dirty
+	isDefinition := func(d *ledger.Dirty) bool { return d.Record.IsDefinition() }
+	// Small records can need a role or group, and a transition's steps must not be held by what is postponed.
+	isNeededNow := slices.ContainsFunc(dirty, isDefinition) || t.progress.IsDeploying()
+	if t.mayOverlap && round.HasMore() && slices.ContainsFunc(dirty, isBulk) && !isNeededNow {
+		round.PostponeBulk()
 		t.postponed = latest
 	}
 }
 
+// noteDelivered lets rounds overlap once the term has delivered bulk records. Otherwise, the first round of each term would count as
+// progress for the lag bound, even if all deliveries failed. A load has its own pace, and any of its rounds can audit.
+func (t *term) noteDelivered(round *schedule.Round, records []*ledger.Dirty) {
+	if round.DeliversBulk() && slices.ContainsFunc(records, isBulk) {
+		t.mayOverlap = !round.HasLoad() && !t.progress.MayHaveUnknownAccess()
+	}
+}
+
+// deliverBeforeAudit keeps an audit from taking the postponed records for differences.
+func (t *term) deliverBeforeAudit(ctx context.Context, round *schedule.Round) error {
+	basis := t.postponed
+	if basis == nil || round.Kind != schedule.Repair {
+		return nil
+	}
+	t.postponed = nil
+	return t.deliver(ctx, round, basis)
+}
+
 // planPostponedDuring evaluates a round. It returns the transfer that an earlier one has postponed, unless none is due.
 //
-// The plan precedes the round's other steps. Those can release a withheld record, of which the transfer has the earlier value.
+// The plan must precede releaseWithheld. That releases a record which this round has deleted, but which the transfer would still add.
 func (t *term) planPostponedDuring(ctx context.Context, round *schedule.Round, evaluate func() error) (*transfer, error) {
 	if t.postponed == nil || !round.DeliversBulk() {
 		return nil, evaluate()
@@ -59,7 +83,7 @@ func (t *term) deliverDuring(ctx context.Context, round *schedule.Round, earlier
 		return commit()
 	}
 	t.deliverer.start(ctx, earlier)
-	if earlier.hasAny(dirty) { // after the commit, its acknowledgement would delete the newer change
+	if earlier.hasAny(dirty) { // it must finish first, or its acknowledgement would delete the newer change
 		if err := t.complete(ctx, round, earlier); err != nil {
 			return err
 		}

@@ -66,6 +66,9 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err := t.release(ctx, round); err != nil {
 		return err
 	}
+	if err := t.deliverBeforeAudit(ctx, round); err != nil {
+		return err
+	}
 	observed, err := t.observe(ctx, round)
 	if err != nil {
 		return err
@@ -104,7 +107,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	if err != nil {
 		return err
 	}
-	latest := newPickBasis(t, seen, outcome)
+	latest := newPickBasis(t, round, seen, outcome)
 	t.postponeBulk(round, latest)
 	if isIdle {
 		return nil
@@ -112,7 +115,7 @@ func (t *term) runRound(ctx context.Context, round *schedule.Round) error {
 	return t.deliver(ctx, round, latest)
 }
 
-// deliver follows the round's commit.
+// deliver picks and sends records on the basis of the latest commit.
 func (t *term) deliver(ctx context.Context, round *schedule.Round, latest *pickBasis) error {
 	chosen, err := t.deliverer.picker.pick(ctx, round, latest)
 	if err != nil {
@@ -132,6 +135,7 @@ func (t *term) complete(ctx context.Context, round *schedule.Round, started *tra
 	if err != nil || len(started.records) == 0 {
 		return err
 	}
+	t.noteDelivered(round, started.records)
 	return t.acknowledge(ctx, round, started.records)
 }
 

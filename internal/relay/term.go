@@ -47,6 +47,8 @@ type term struct {
 	deliverer *deliverer
 	// postponed is that of the latest committed round while a delivery is postponed, and otherwise nil.
 	postponed *pickBasis
+	// mayOverlap means that rounds may postpone their bulk records.
+	mayOverlap bool
 
 	// comparedTypes are those that progress.TypeConflicts is about.
 	comparedTypes *api.Types

@@ -16,8 +16,8 @@ import (
 
 // A transfer is a batch of dirty records on its way to remit.
 //
-// A call runs in the background, and touches nothing but the sender. From the start of a transfer until its acknowledgement, the term must
-// neither use the sender, nor commit a change of one of its records, which the acknowledgement would delete.
+// A call runs in the background, and touches nothing but the sender. So the term must not use that meanwhile. Until the transfer is
+// acknowledged, the term must not commit a change of one of its records either, because the acknowledgement would delete that.
 type transfer struct {
 	*choice
 	batch *delivery.Batch

@@ -22,9 +22,13 @@ type recentAddition struct {
 
 // Update takes a round's new dirty records, and its holds.
 func (r *RecentAdditions) Update(dirty []*ledger.Dirty, holds Holds, now time.Time) {
+	isListed := make(map[*ledger.Dirty]bool, len(r.all)) // a postponed delivery passes the same records again
+	for _, a := range r.all {
+		isListed[a.record] = true
+	}
 	for _, d := range dirty {
 		_, isPersonal := d.OnlyUser()
-		if isPersonal && d.Pending.Adds && d.Cause.Lane == ledger.SmallLane {
+		if isPersonal && d.Pending.Adds && d.Cause.Lane == ledger.SmallLane && !isListed[d] {
 			r.all = append(r.all, recentAddition{d, now})
 		}
 	}

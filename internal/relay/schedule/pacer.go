@@ -70,7 +70,7 @@ func (r *Round) NoteLoad() { r.hasLoad = true }
 // HasLoad reports whether a step has called NoteLoad.
 func (r *Round) HasLoad() bool { return r.hasLoad }
 
-// Join takes over the work that a concurrent step has reported to a copy of the round.
+// Join takes over what a concurrent step has reported to a copy of the round, with NoteMore and NoteLoad.
 func (r *Round) Join(fork *Round) {
 	r.hasMore = r.hasMore || fork.hasMore
 	r.hasLoad = r.hasLoad || fork.hasLoad

@@ -6,7 +6,7 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// bulkRows need at least three rounds.
+// bulkRows need at least three rounds, of which the later ones overlap.
 const bulkRows = 1500
 
 // testShiftedRecords moves each record to a later row in one transaction. So each round adds records again whose deletion the previous one
