@@ -258,7 +258,7 @@ func TestNamedFiles(t *testing.T) {
 		"a relation twice":    {"m/core.fga", core + " relations\n  define viewer: [user]", "error: m/more/sharing.fga:6: doc has the relation viewer twice"},
 		"a condition twice":   {"m/core.fga", core + until, "error: m/core.fga:4: the condition until is defined twice"},
 		"no module":           {"m/core.fga", docModel, "error: m/core.fga:1: this is not a module…"},
-		"a module outside":    {"m/fga.mod", list + "  - ..%2Fanna.csv", "error: m/fga.mod:5: invalid contents item ..%2Fanna.csv"},
+		"a module outside":    {"m/fga.mod", list + "  - ..%2Fanna.csv", "error: m/fga.mod:5: invalid contents item ..%2Fanna.csv: expected a .fga file…"},
 		"a directory":         {"m/fga.mod", list + "  - directory.fga", "error: m/fga.mod:5: cannot read directory.fga: it is not a regular file"},
 		"too many modules":    {"m/fga.mod", list + strings.Repeat("  - core.fga\n", maxModules), "error: m/fga.mod:1: contents must list between 1 and 1000…"},
 		"a large module":      {"m/core.fga", strings.Repeat(" ", maxModelBytes+1), "error: m/fga.mod:4: cannot read core.fga: it is larger than 1 MiB"},

@@ -1,9 +1,11 @@
 package zanzibar
 
 import (
-	"errors"
+	"net/url"
+	"path/filepath"
+	"strings"
 
-	"github.com/openfga/language/pkg/go/transformer"
+	"go.yaml.in/yaml/v4"
 )
 
 // Limits on a modular model. OpenFGA itself takes 256 KiB by default.
@@ -18,8 +20,7 @@ type extension struct {
 	*objectType
 }
 
-// readModules reads the modules that fga.mod lists, as one model. It joins them itself, because the errors of
-// transformer.TransformModuleFilesToModel do not say which file has a syntax error.
+// readModules reads the modules that fga.mod lists, as one model.
 func (s *Store) readModules(f File) *model {
 	root := parseMapping(f)
 	m := newModel(at(f.Path, root))
@@ -27,32 +28,38 @@ func (s *Store) readModules(f File) *model {
 	if count := len(items(child(root, "contents"))); count == 0 || count > maxModules {
 		m.at.failf("contents must list between 1 and %d module files", maxModules)
 	}
-	list, err := transformer.TransformModFile(f.Text)
-	if invalid, ok := errors.AsType[*transformer.ModFileValidationError](err); ok {
-		place{f.Path, invalid.Line + 1}.failf("%s", excerpt(invalid.Msg))
-	}
-	if err != nil {
-		m.at.failf("invalid YAML: %s", excerpt(err.Error()))
+	if version := textOf(child(root, "schema")); version != "1.2" {
+		m.at.failf("unsupported schema version %q: expected schema: '1.2'", excerpt(version))
 	}
 	var modules []File
 	size := 0
-	for _, name := range list.Contents.Value {
-		where := place{f.Path, name.Line + 1}
-		module := s.beside(where, name.Value, maxModelBytes)
+	for _, item := range items(child(root, "contents")) {
+		where := at(f.Path, item)
+		module := s.beside(where, modulePath(where, item), maxModelBytes)
 		if size += len(module.Text); size > maxModuleBytes {
 			where.failf("the modules exceed %d MiB in total", maxModuleBytes>>20)
 		}
 		modules = append(modules, module)
 	}
 	for _, module := range modules {
-		parsed, places := parseDSL(place{module.Path, 1}, module.Text)
+		parsed := parseDSL(place{module.Path, 1}, module.Text)
 		if !parsed.isModule() {
 			place{module.Path, 1}.failf("this is not a module: it must begin with module and a name")
 		}
-		m.addFile(parsed, places)
+		m.addFile(parsed)
 	}
 	m.extend()
 	return m
+}
+
+// modulePath reads an item of fga.mod as OpenFGA does: it can have percent escapes, and the separators of Windows.
+func modulePath(where place, item *yaml.Node) string {
+	path, err := url.QueryUnescape(textOf(item))
+	path = strings.ReplaceAll(path, `\`, "/")
+	if err != nil || !filepath.IsLocal(path) || !strings.HasSuffix(path, ".fga") {
+		where.failf("invalid contents item %s: expected a .fga file in this directory or below it", excerpt(textOf(item)))
+	}
+	return path
 }
 
 // extend adds the extensions to their types, which can be in any module.

@@ -23,6 +23,9 @@ func TestStartupDoesLittleWork(t *testing.T) {
 	if strings.Contains(string(trace), "gc 1 @") {
 		t.Error("the garbage collector ran: see internal/cli/startup")
 	}
+	if strings.Contains(string(trace), "init github.com/openfga/api/") {
+		t.Error("the binary imports OpenFGA's API, whose initialisation allocates more than all other packages together")
+	}
 	const maxBytes = 200_000
 	packages := regexp.MustCompile(`init `+module+`(\S+) .* (\d+) bytes`).FindAllStringSubmatch(string(trace), -1)
 	if len(packages) == 0 {
