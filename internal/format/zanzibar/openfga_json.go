@@ -1,162 +1,156 @@
 package zanzibar
 
 import (
-	"cmp"
-	"encoding/json"
-	"errors"
-	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 )
 
-// A jsonModel is a model as the API of OpenFGA has it. Like OpenFGA, the reader ignores the keys that it does not know.
-type jsonModel struct {
-	Types      []jsonType `json:"type_definitions"`
-	Conditions map[string]struct {
-		Expression string                   `json:"expression"`
-		Parameters map[string]jsonParameter `json:"parameters"`
-	} `json:"conditions"`
+// A jsonNode is a value in a model as the API of OpenFGA has it. Its node is nil if the value is missing or null. Like OpenFGA, the reader
+// ignores the keys that it does not know, and accepts two spellings of some.
+type jsonNode struct {
+	file string
+	node *yaml.Node
 }
 
-type jsonType struct {
-	Name      string                 `json:"type"`
-	Relations map[string]jsonRewrite `json:"relations"`
-	Metadata  struct {
-		Relations map[string]struct {
-			Direct []jsonSubjectType `json:"directly_related_user_types"`
-		} `json:"relations"`
-	} `json:"metadata"`
+func (n jsonNode) exists() bool { return n.node != nil }
+
+func (n jsonNode) at() place { return at(n.file, n.node) }
+
+// field fails if the value has another type. It would otherwise be read as empty, which can give more access.
+func (n jsonNode) field(tag string, spellings ...string) jsonNode {
+	found := jsonNode{file: n.file}
+	for _, key := range spellings {
+		value := child(n.node, key)
+		if value == nil {
+			continue
+		}
+		if found.exists() {
+			found.at().failf("invalid model: %s is there in two spellings: remove one", key)
+		}
+		found.node = value
+	}
+	return found.require(tag, spellings[0])
 }
 
-type jsonSubjectType struct {
-	Type      string    `json:"type"`
-	Relation  string    `json:"relation"`
-	Wildcard  *struct{} `json:"wildcard"`
-	Condition string    `json:"condition"`
+const objectTag, listTag = "!!map", "!!seq"
+
+var jsonTypeNames = map[string]string{objectTag: "an object", listTag: "a list", stringTag: "a string"}
+
+func (n jsonNode) require(tag, name string) jsonNode {
+	if n.exists() && n.node.Tag != tag {
+		n.at().failf("invalid model: %s must be %s", excerpt(name), jsonTypeNames[tag])
+	}
+	return n
 }
 
-// A jsonRewrite must have exactly one of its fields. OpenFGA accepts two spellings of some.
-type jsonRewrite struct {
-	This          *struct{}     `json:"this"`
-	Computed      *jsonRelation `json:"computedUserset"`
-	SnakeComputed *jsonRelation `json:"computed_userset"`
-	Arrow         *jsonArrow    `json:"tupleToUserset"`
-	SnakeArrow    *jsonArrow    `json:"tuple_to_userset"`
-	Union         *jsonChildren `json:"union"`
-	Intersection  *jsonChildren `json:"intersection"`
-	Difference    *struct {
-		Base     jsonRewrite `json:"base"`
-		Subtract jsonRewrite `json:"subtract"`
-	} `json:"difference"`
+func (n jsonNode) object(spellings ...string) jsonNode { return n.field(objectTag, spellings...) }
+
+func (n jsonNode) text(key string) string { return textOf(n.field(stringTag, key).node) }
+
+// objects returns the items of a list.
+func (n jsonNode) objects(key string) (all []jsonNode) {
+	for _, item := range items(n.field(listTag, key).node) {
+		all = append(all, jsonNode{n.file, item}.require(objectTag, "each item of "+key))
+	}
+	return all
 }
 
-type jsonRelation struct {
-	Name string `json:"relation"`
+// A jsonMember is a name with an object.
+type jsonMember struct {
+	jsonNode
+	name string
 }
 
-type jsonArrow struct {
-	Link          jsonRelation `json:"tupleset"`
-	Computed      jsonRelation `json:"computedUserset"`
-	SnakeComputed jsonRelation `json:"computed_userset"`
+// members returns those of an object, in the order of the file.
+func (n jsonNode) members(key string) (all []jsonMember) {
+	for name, value := range entries(n.object(key).node) {
+		all = append(all, jsonMember{jsonNode{n.file, value}.require(objectTag, name.Value), name.Value})
+	}
+	return all
 }
 
-type jsonChildren struct {
-	All []jsonRewrite `json:"child"`
-}
-
-type jsonParameter struct {
-	Type  string          `json:"type_name"`
-	Inner []jsonParameter `json:"generic_types"`
-}
-
-// readOpenFGAJSON reads a model, or a response that has one. Reading it as YAML first bounds its depth, and gives the lines.
+// readOpenFGAJSON reads a model, or a response that has one. Reading it as YAML bounds its depth, and gives the lines.
 func readOpenFGAJSON(f File) *model {
-	root := parseMapping(f)
-	inner := child(root, "authorization_model")
-	root = cmp.Or(inner, root)
-	m := newModel(at(f.Path, root))
-	definitions := items(child(root, "type_definitions"))
+	root := jsonNode{f.Path, parseMapping(f)}
+	if inner := root.object("authorization_model"); inner.exists() {
+		root = inner
+	}
+	m := newModel(root.at())
+	definitions := root.objects("type_definitions")
 	if len(definitions) == 0 {
 		m.at.failf("expected one model, with a list of type_definitions: fga model get --format json writes one")
 	}
-	var response struct {
-		Model jsonModel `json:"authorization_model"`
+	for _, definition := range definitions {
+		m.addJSONType(definition)
 	}
-	if inner != nil {
-		decodeModel(f, &response)
-	} else {
-		decodeModel(f, &response.Model)
-	}
-	parsed := response.Model
-	if len(parsed.Types) != len(definitions) { // package json ignores the case of keys
-		m.at.failf("invalid model: it has type_definitions in two spellings")
-	}
-	for i, definition := range parsed.Types {
-		m.addJSONType(f.Path, definitions[i], definition)
-	}
-	for _, name := range slices.Sorted(maps.Keys(parsed.Conditions)) {
-		condition := parsed.Conditions[name]
+	for _, condition := range root.members("conditions") {
 		types := map[string]string{}
-		for name, parameter := range condition.Parameters {
-			types[name] = parameter.typeName()
+		for _, parameter := range condition.members("parameters") {
+			types[parameter.name] = parameterType(parameter.jsonNode)
 		}
-		m.addCondition(m.at, name, types, condition.Expression)
+		m.addCondition(condition.at(), condition.name, types, condition.text("expression"))
 	}
 	return m
 }
 
-func decodeModel(f File, into any) {
-	err := json.Unmarshal([]byte(f.Text), into)
-	lineAt := func(offset int64) place { return place{f.Path, 1 + strings.Count(f.Text[:offset], newline)} }
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		lineAt(wrong.Offset).failf("invalid model: unexpected %s in %s", wrong.Value, excerpt(wrong.Field))
+func (m *model) addJSONType(definition jsonNode) {
+	typ := m.add(definition.at(), definition.text("type"))
+	directTypes := map[string][]jsonNode{}
+	for _, metadata := range definition.object("metadata").members("relations") {
+		directTypes[metadata.name] = metadata.objects("directly_related_user_types")
 	}
-	if wrong, ok := errors.AsType[*json.SyntaxError](err); ok {
-		lineAt(wrong.Offset).failf("invalid JSON: %v", err)
-	}
-	abortIf(err)
-}
-
-// addJSONType adds the relations in the order of the file.
-func (m *model) addJSONType(file string, node *yaml.Node, definition jsonType) {
-	typ := m.add(at(file, node), definition.Name)
-	for key := range entries(child(node, "relations")) {
-		r := typ.add(&relation{at: at(file, key), name: key.Value})
-		r.addRewrite(definition.Relations[r.name])
-		for _, s := range definition.Metadata.Relations[r.name].Direct {
-			if s.Wildcard != nil && s.Relation != "" {
-				r.at.failf("invalid model: a user type of %s has both a relation and a wildcard", r)
+	for _, rewrite := range definition.members("relations") {
+		r := typ.add(&relation{at: rewrite.at(), name: rewrite.name})
+		r.addRewrite(rewrite.jsonNode)
+		for _, direct := range directTypes[r.name] {
+			s := subjectType{direct.text("type"), direct.text("relation"), direct.object("wildcard").exists(), direct.text("condition")}
+			if s.everybody && s.relation != "" {
+				direct.at().failf("invalid model: a user type of %s has both a relation and a wildcard", r)
 			}
 			r.checkParts()
-			r.direct = append(r.direct, subjectType{s.Type, s.Relation, s.Wildcard != nil, s.Condition})
+			r.direct = append(r.direct, s)
 		}
 	}
 }
 
+var (
+	computedKeys = []string{"computedUserset", "computed_userset"}
+	arrowKeys    = []string{"tupleToUserset", "tuple_to_userset"}
+	rewriteKeys  = slices.Concat([]string{"this", "union", "intersection", "difference"}, computedKeys, arrowKeys)
+)
+
 // addRewrite adds what gives a relation.
-func (r *relation) addRewrite(rewrite jsonRewrite) {
+func (r *relation) addRewrite(rewrite jsonNode) {
 	r.checkParts()
-	computed := cmp.Or(rewrite.Computed, rewrite.SnakeComputed)
-	from := cmp.Or(rewrite.Arrow, rewrite.SnakeArrow)
-	var parts []jsonRewrite
+	var kind string
+	for _, key := range rewriteKeys {
+		if !rewrite.object(key).exists() {
+			continue
+		}
+		if kind != "" {
+			rewrite.at().failf("invalid model: a part of the definition of %s has both %s and %s: list them in a union", r, kind, key)
+		}
+		kind = key
+	}
+	body := rewrite.object(kind)
+	var parts []jsonNode
 	switch {
-	case rewrite.fieldCount() > 1:
-		r.at.failf("invalid model: a part of the definition of %s has several kinds: list them in a union", r)
-	case rewrite.This != nil:
-	case computed != nil:
-		r.same = append(r.same, computed.Name)
-	case from != nil:
-		r.through = append(r.through, arrow{cmp.Or(from.Computed.Name, from.SnakeComputed.Name), from.Link.Name})
-	case rewrite.Union != nil:
-		parts = rewrite.Union.All
-	case rewrite.Intersection != nil:
+	case kind == "this":
+	case slices.Contains(computedKeys, kind):
+		r.same = append(r.same, body.text("relation"))
+	case slices.Contains(arrowKeys, kind):
+		r.through = append(r.through, arrow{body.object(computedKeys...).text("relation"), body.object("tupleset").text("relation")})
+	case kind == "union":
+		parts = body.objects("child")
+	case kind == "intersection":
 		r.cannot(usesIntersection)
-		parts = rewrite.Intersection.All
-	case rewrite.Difference != nil:
+		parts = body.objects("child")
+	case kind == "difference":
 		r.cannot(usesExclusion)
-		parts = []jsonRewrite{rewrite.Difference.Base, rewrite.Difference.Subtract}
+		parts = []jsonNode{body.object("base"), body.object("subtract")}
 	default:
 		r.cannot("its definition is empty or not supported")
 	}
@@ -165,23 +159,22 @@ func (r *relation) addRewrite(rewrite jsonRewrite) {
 	}
 }
 
-func (r jsonRewrite) fieldCount() (count int) {
-	for _, isSet := range []bool{
-		r.This != nil, r.Computed != nil, r.SnakeComputed != nil, r.Arrow != nil, r.SnakeArrow != nil,
-		r.Union != nil, r.Intersection != nil, r.Difference != nil,
-	} {
-		if isSet {
-			count++
-		}
-	}
-	return count
+// parameterTypeNames are in the order of their numbers in OpenFGA's API.
+var parameterTypeNames = []string{
+	"unspecified", "any", "bool", "string", "int", "uint", "double", "duration", "timestamp", "map", "list", "ipaddress",
 }
 
-// typeName returns the type as the modelling language writes it.
-func (p jsonParameter) typeName() string {
-	name := strings.ToLower(strings.TrimPrefix(cmp.Or(p.Type, "unspecified"), "TYPE_NAME_"))
-	if len(p.Inner) > 0 {
-		name += "<" + p.Inner[0].typeName() + ">"
+// parameterType returns a type as the modelling language writes it.
+func parameterType(parameter jsonNode) string {
+	given := textOf(child(parameter.node, "type_name"))
+	name := parameterTypeNames[0]
+	for number, known := range parameterTypeNames {
+		if given == "TYPE_NAME_"+strings.ToUpper(known) || given == strconv.Itoa(number) {
+			name = known
+		}
+	}
+	if inner := parameter.objects("generic_types"); len(inner) > 0 {
+		name += "<" + parameterType(inner[0]) + ">"
 	}
 	return name
 }

@@ -1,6 +1,7 @@
 package zanzibar
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -41,7 +42,15 @@ func parseDSL(start place, text string) parsedFile {
 	code := codeOf(start, text)
 	var first firstSyntaxError
 	done := make(chan fga.IMainContext, 1)
-	go func() { done <- runParser(code, &first) }() // which cannot be cancelled, and ends with the command
+	go func() { // which cannot be cancelled, and ends with the command
+		defer func() {
+			if cause := recover(); cause != nil {
+				first.note(1, fmt.Sprintf("OpenFGA's parser failed (%v): check it with fga model validate", cause))
+				close(done)
+			}
+		}()
+		done <- runParser(code, &first)
+	}()
 	parsed := parsedFile{start: start}
 	select {
 	case parsed.IMainContext = <-done:
@@ -99,6 +108,10 @@ type firstSyntaxError struct {
 
 // SyntaxError implements antlr.ErrorListener.
 func (e *firstSyntaxError) SyntaxError(_ antlr.Recognizer, _ any, line, _ int, message string, _ antlr.RecognitionException) {
+	e.note(line, message)
+}
+
+func (e *firstSyntaxError) note(line int, message string) {
 	if e.message == "" {
 		e.line = line
 		e.message = message

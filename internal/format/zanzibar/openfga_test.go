@@ -101,7 +101,7 @@ func TestModelsAgreeWithOpenFGA(t *testing.T) {
 			continue
 		}
 		valid++
-		encoded, _ := protojson.MarshalOptions{UseProtoNames: seed%2 == 0}.Marshal(official)
+		encoded, _ := protojson.MarshalOptions{UseProtoNames: seed%2 == 0, UseEnumNumbers: seed%3 == 0}.Marshal(official)
 		want, jsonErr := readModel(func() *model { return readOpenFGAJSON(File{"model", string(encoded)}) })
 		if err != nil || jsonErr != nil {
 			t.Fatalf("got the errors %v and, for JSON, %v:\n%s", err, jsonErr, text)
@@ -120,17 +120,32 @@ func TestModelsAgreeWithOpenFGA(t *testing.T) {
 
 func TestAmbiguousJSONModels(t *testing.T) {
 	for relation, want := range map[string]string{
-		`"relations": {"r": {"this": {}, "union": {}}}`: "model:1: invalid model: a part of the definition of doc#r has several kinds",
-		`"relations": {"r": {"union": {"child": {}}}}`:  "model:1: invalid model: unexpected object in type_definitions.relations.union.child",
+		`"relations": {"r": {"this": {}, "union": {}}}`:                                           "model:1: invalid model: a part of the definition of doc#r has both this and union",
+		`"relations": {"r": {"tupleToUserset": {"computedUserset": {}, "computed_userset": {}}}}`: "model:1: invalid model: computed_userset is there in two",
+		`"relations": {"r": {"union": {"child": {}}}}`:                                            "model:1: invalid model: child must be a list",
 		`"relations": {"r": {"this": {}}}, "metadata": {"relations": {"r": {"directly_related_user_types": [
-			{"type": "user", "condition": {}}]}}}`: "model:2: invalid model: unexpected object",
+			{"type": "user", "condition": {}}]}}}`: "model:2: invalid model: condition must be a string",
 		`"relations": {"r": {"this": {}}}, "metadata": {"relations": {"r": {"directly_related_user_types": [
-			{"type": "team", "relation": "member", "wildcard": {}}]}}}`: "model:1: invalid model: a user type of doc#r has both",
+			{"type": "team", "relation": "member", "wildcard": {}}]}}}`: "model:2: invalid model: a user type of doc#r has both",
 	} {
 		text := `{"type_definitions": [{"type": "doc", ` + relation + `}]}`
 		_, err := readModel(func() *model { return readOpenFGAJSON(File{"model", text}) })
 		if err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", relation, err, want)
 		}
+	}
+}
+
+// OpenFGA ignores a key or a type name in another case, so neither may give access.
+func TestJSONModelsAreCaseSensitive(t *testing.T) {
+	m := readOpenFGAJSON(File{"model", `{"type_definitions": [{"type": "doc",
+		"relations": {"a": {"computedUserset": {"relation": "owner", "Relation": "viewer"}}, "b": {"This": {}}, "c": {"this": {}}},
+		"metadata": {"relations": {"c": {"directly_related_user_types": [{"type": "user", "condition": "until", "Condition": ""}]}}}}]}`})
+	want := []string{"doc", "a[] [owner] [] false", "b[] [] [] true", "c[{user  false until}] [] [] false"}
+	if got := relationsOf(m); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := parameterType(jsonNode{"model", parseMapping(File{"model", `{"type_name": "string"}`})}); got != "unspecified" {
+		t.Errorf("got the parameter type %s", got)
 	}
 }
