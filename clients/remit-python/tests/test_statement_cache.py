@@ -6,9 +6,10 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy import orm
 from sqlalchemy.ext import baked
+from sqlalchemy.ext.hybrid import hybrid_property
 
-from remit_client import Where
-from remit_client.sqlalchemy import covered
+from remit_client import FilterNode, ListFilter, Where
+from remit_client.sqlalchemy import ModelTable, covered
 
 
 class Base(orm.DeclarativeBase):
@@ -91,6 +92,11 @@ def ids_of(db, query):
     return sorted(row.id for row in db.scalars(query).unique())
 
 
+def select_through_loader(condition):
+    readable = orm.aliased(Note, sa.select(Note).where(condition).subquery())
+    return sa.select(Folder).options(orm.selectinload(Folder.notes.of_type(readable)))
+
+
 # As texts, so that each can get both functions as a global. SQLAlchemy would wrap one in a closure.
 IN_LAMBDAS = [
     "sa.lambda_stmt(lambda: sa.select(Note).where(condition()))",
@@ -98,6 +104,8 @@ IN_LAMBDAS = [
     "sa.lambda_stmt(lambda: sa.select(Note)) + (lambda query: query.where(condition()))",
     "sa.lambda_stmt(lambda: select_aliased(condition())).limit(5)",
     "sa.lambda_stmt(lambda: sa.select(Note).options(orm.with_loader_criteria(Note, condition()))).limit(5)",
+    "sa.lambda_stmt(lambda: sa.select(Folder).options(orm.joinedload(Folder.notes.and_(condition())))).limit(5)",
+    "sa.lambda_stmt(lambda: select_through_loader(condition()))",
     "sa.select(Note).where(lambda: condition())",
     "sa.select(Note).where(lambda: sa.and_(Note.id > 0, condition()), only(1, 2, 3))",
     "sa.select(Note).options(orm.with_loader_criteria(Note, lambda cls: condition()))",
@@ -204,3 +212,19 @@ def test_a_statement_can_run_in_two_kinds_of_database(sqlite, postgres):
     for id in (1, 2, 3):
         query = sa.select(Note).where(only(id))
         assert [ids_of(db, query) for db in (sqlite, postgres, sqlite, postgres)] == [[id]] * 4
+
+
+def test_a_hybrid_property_is_read_for_each_query():
+    class Clocked(Base):
+        __table__ = Folder.__table__
+
+        @hybrid_property
+        def state(self):
+            return sa.literal(f"tick {current_id.get()}")
+
+    current_id.set(0)
+    table = ModelTable(Clocked, "/folder/{id}", values={"state": "{state}"})
+    for tick in (1, 2):
+        current_id.set(tick)
+        condition = table.where(ListFilter(table, FilterNode("ALWAYS")))
+        assert f"tick {tick}" in [getattr(part, "value", None) for part in sa.sql.visitors.iterate(condition)]

@@ -7,6 +7,16 @@ from typing import Any
 
 from rest_framework.status import is_success
 
+_PLAIN_METHODS = (
+    "retrieve",
+    "initial",
+    "get_object",
+    "check_permissions",
+    "get_permissions",
+    "check_throttles",
+    "get_throttles",
+)
+
 
 def deny_with(view: Any, error: Exception) -> None:
     """Choose the error for the case that the view's permissions deny the request. They can only return False."""
@@ -45,19 +55,22 @@ def before_success(view: Any, check: Callable[[], None]) -> None:
     view.finalize_response = finalize_response
 
 
-def reuse_row(view: Any, row: object, last_permission: type) -> None:
+def reuse_row(view: Any, row: object, permission: type) -> None:
     """Give a row to REST framework's own `retrieve`, if nothing can have changed what it would load.
 
-    An application's handler, `initial`, throttle or later permission class could narrow the queryset.
+    An application's handler, `initial`, `get_object`, throttle or permission class could narrow what is served.
     """
     from rest_framework.generics import RetrieveAPIView as Plain  # it needs Django's settings
 
     handler = getattr(getattr(view, view.request.method.lower(), None), "__func__", None)
-    if handler not in _plain_handlers() or "get_object" in vars(view):
+    if handler not in _plain_handlers():
         return
-    if view.throttle_classes or list(view.permission_classes)[-1:] != [last_permission]:
+    if type(view).check_object_permissions is not Plain.check_object_permissions:
         return
-    for name in ("retrieve", "initial", "check_permissions", "get_permissions", "check_throttles", "get_throttles"):
+    others = [kind for kind in view.permission_classes if kind is not permission]
+    if view.throttle_classes or not all(_is_built_in(kind) for kind in others):
+        return
+    for name in _PLAIN_METHODS:
         if getattr(getattr(view, name, None), "__func__", None) is not getattr(Plain, name):
             return
 
@@ -66,6 +79,11 @@ def reuse_row(view: Any, row: object, last_permission: type) -> None:
         return row
 
     view.get_object = get_object
+
+
+def _is_built_in(permission: object) -> bool:
+    """A combination, as with `|`, is an instance, and can contain anything."""
+    return isinstance(permission, type) and permission.__module__ == "rest_framework.permissions"
 
 
 @cache

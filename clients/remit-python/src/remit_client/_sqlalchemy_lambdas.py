@@ -54,5 +54,15 @@ def _identities_in(record: Any) -> set[object]:
         for element in visitors.iterate(root):
             attributes = getattr(element, "__dict__", {})
             identities.add(attributes.get("remit_identity"))
-            pending += [getattr(option, "where_criteria", None) for option in attributes.get("_with_options", ())]
+            for option in attributes.get("_with_options", ()):
+                pending += _criteria_of(option)
     return identities
+
+
+def _criteria_of(option: object) -> list[object]:
+    """Return what `with_loader_criteria`, or a loader's `and_` and `of_type`, add to a statement."""
+    found: list[object] = [getattr(option, "where_criteria", None)]
+    for step in getattr(option, "context", ()):
+        found += getattr(step, "_extra_criteria", ())
+        found.append(getattr(getattr(step, "_of_type", None), "selectable", None))
+    return found

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Mapping
-from functools import cached_property, partial
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import sqlalchemy as sa
@@ -62,12 +62,8 @@ class ModelTable(TypedTable):
 
         For a query with aliases, `alias` replaces the model, and `columns` replaces single columns.
         """
-        found = self._own_columns if alias is None and not columns else self._find_columns(alias, columns)
+        found = self._find_columns(alias, columns)  # each time, because a hybrid property can read the clock
         return Condition(self._tree_of(allowed), found)
-
-    @cached_property
-    def _own_columns(self) -> dict[str, ColumnElement[Any]]:
-        return self._find_columns(None, None)
 
     def _find_columns(self, alias: Any, columns: _Columns | None) -> dict[str, ColumnElement[Any]]:
         model, given = self._model if alias is None else alias, {**self._columns, **(columns or {})}

@@ -121,6 +121,20 @@ class NarrowedInInitial(Detail):
         self.queryset = Issue.objects.none()
 
 
+class MarkingGuests(BasePermission):
+    def has_object_permission(self, request, view, obj):
+        request.is_guest = True
+        return True
+
+
+class NarrowedAfterObjectCheck(Detail):
+    def get_object(self):
+        row = super().get_object()
+        if getattr(self.request, "is_guest", False):
+            raise NotFound
+        return row
+
+
 class OwnLookup(Protected, generics.RetrieveUpdateAPIView):
     filter_backends = (rules.filter_backend,)
 
@@ -213,6 +227,7 @@ urlpatterns = [
     path("issues/<int:pk>/unfiltered", Unfiltered.as_view()),
     path("issues/<int:pk>", Detail.as_view()),
     path("narrowed/class/<int:pk>", Detail.as_view(permission_classes=[ours, Narrowing])),
+    path("narrowed/object/<int:pk>", NarrowedAfterObjectCheck.as_view(permission_classes=[MarkingGuests, ours])),
     path("narrowed/handler/<int:pk>", NarrowedInHandler.as_view()),
     path("narrowed/initial/<int:pk>", NarrowedInInitial.as_view()),
     path("own/<int:number>", OwnLookup.as_view()),
@@ -246,14 +261,14 @@ def test_lists():
     assert client_of(None).get("/ws/1/issues").status_code == 401
 
 
-@pytest.mark.parametrize("url", ["/issues/101", "/ws/1/issues/101", "/open/101", "/own/101"])
+@pytest.mark.parametrize("url", ["/issues/101", "/ws/1/issues/101", "/open/101"])
 def test_a_plain_retrieve_loads_its_row_once(url):
     with patch.object(Issue, "from_db", wraps=Issue.from_db) as loaded:
         assert client_of(1).get(url).json()["id"] == 101
     assert loaded.call_count == 1
 
 
-@pytest.mark.parametrize("where", ["class", "handler", "initial"])
+@pytest.mark.parametrize("where", ["class", "object", "handler", "initial"])
 def test_a_view_can_narrow_its_rows_after_the_check(where):
     assert client_of(1).get(f"/narrowed/{where}/101").status_code == 404
 
