@@ -10,7 +10,9 @@ import (
 func (l List) Matcher() func(resource string) bool {
 	root := &patternNode{}
 	for _, pattern := range l.Resources {
-		root.add(pattern).isCovered = true
+		if strings.HasPrefix(pattern, "/") { // anything else covers nothing
+			root.add(pattern).isCovered = true
+		}
 	}
 	for _, closed := range l.Closed {
 		root.add(closed).isClosed = true

@@ -50,12 +50,11 @@ export function canonical(uri: string): string {
 
 /** Says why a text is no resource, or no pattern: the resource of a grant, which may have wildcards. */
 export function problemOf(uri: string, kind: 'resource' | 'pattern'): RemitError | undefined {
-  if (uri.length <= maxBytes && plainlyValid.test(uri)) return undefined;
   const wrong = (problem: string, why: string, value = '') =>
     invalid('INVALID_RESOURCE_URI', `invalid resource URI ${quote(uri)}: ${why}`, { resource: uri, problem, value });
 
   if (!uri.startsWith('/')) return wrong('NOT_ABSOLUTE', "it must start with '/'");
-  if (uri === '/') return undefined;
+  if (uri === '/' || (uri.length <= maxBytes && plainlyValid.test(uri))) return undefined;
   const bytes = byteLength(canonical(uri));
   if (bytes > maxBytes) return wrong('TOO_LONG', `${bytes} bytes exceeds the limit of ${maxBytes}`, String(bytes));
   if (/\p{Cc}/u.test(uri)) return wrong('CONTROL_CHARACTER', 'it contains a control character');

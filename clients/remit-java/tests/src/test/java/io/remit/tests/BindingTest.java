@@ -117,7 +117,8 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
  */
 @SpringBootTest(classes = BindingTest.Application.class, properties = {
     "remit.freshness.enabled=false", "spring.jpa.open-in-view=false", "spring.data.jpa.repositories.enabled=false",
-    "spring.datasource.hikari.maximum-pool-size=1", "spring.jpa.properties.hibernate.generate_statistics=true"})
+    "spring.datasource.hikari.maximum-pool-size=1", "spring.jpa.properties.hibernate.generate_statistics=true",
+    "spring.jpa.properties.hibernate.jpa.compliance.query=true"})
 @RemitTest
 class BindingTest {
   private static final String ROWS = """

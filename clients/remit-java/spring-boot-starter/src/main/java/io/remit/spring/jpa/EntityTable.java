@@ -148,7 +148,9 @@ record EntityTable(Sessions sessions, EntityPersister persister) {
     var joins = new ArrayList<String>();
     var selected = new StringBuilder(id);
     paths.forEach(path -> selected.append(", ").append(path.inHql("e", joins)));
-    return "select " + selected + " from " + persister.getEntityName() + " e" + String.join("", joins) + " where " + id + " = :id";
+    // With JPA compliance, Hibernate rejects the name of the class.
+    String name = sessions.hibernate().getMetamodel().entity(persister.getMappedClass()).getName();
+    return "select " + selected + " from " + name + " e" + String.join("", joins) + " where " + id + " = :id";
   }
 
   /** Is like {@link #select}. Hibernate translates HQL only once, but a criteria query each time. */
