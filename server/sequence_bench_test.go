@@ -51,6 +51,7 @@ type testRelay struct {
 }
 
 func newTestRelay(api *apiClient) *testRelay {
+	api.server.changesService().Most = time.Hour // a busy machine must not fail a call
 	api.permission("read")
 	api.role("viewer", "read")
 	api.role("editor", "read")

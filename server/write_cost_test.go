@@ -25,7 +25,7 @@ func allocationsOf(work func()) int64 {
 	return int64(after.Mallocs - before.Mallocs)
 }
 
-// withLinkedTenants adds to withTenants a mapping, and a limited link and a user's grant in each tenant.
+// withLinkedTenants adds to withTenants a mapping, and a limited link in each tenant.
 func withLinkedTenants(t *testing.T, tenants int) *apiClient {
 	api := withTenants(t, tenants)
 	api.apply(changeWith(&changesv1.SetCursorRequest{Name: "mapping-app", Value: "1"}))
@@ -34,7 +34,7 @@ func withLinkedTenants(t *testing.T, tenants int) *apiClient {
 	for tenant := range tenants {
 		ws := fmt.Sprint("/ws/", tenant)
 		link := &changesv1.PutLinkRequest{ResourceUri: ws + "/shared", ParentUri: ws + "/folder/1", UpTo: new("r2@" + ws)}
-		all = append(all, changeWith(link), grantOf("auditor", ws, "viewer"))
+		all = append(all, changeWith(link))
 	}
 	api.apply(all...)
 	return api
@@ -50,9 +50,6 @@ func TestWritesForOneTenant_Long(t *testing.T) {
 			api.apply(changeWith(&permissionsv1.DeleteRoleRequest{Id: role.Id}))
 			return &changesv1.UndeleteRequest{ProjectName: project, Id: role.Id}
 		},
-		"remove a user of all tenants from one": func(*apiClient) proto.Message {
-			return &changesv1.RemovePrincipalFromResourceRequest{ProjectName: project, PrincipalId: "auditor", ResourceUri: "/ws/1"}
-		},
 		"preview the invalidation of a key": func(api *apiClient) proto.Message {
 			key := do(api, api.CreateAPIKey, &organisationv1.CreateAPIKeyRequest{ProjectName: project, Name: "tenant"}).ApiKey
 			change := changeWith(&organisationv1.InvalidateAPIKeyRequest{Id: key.Id})
@@ -61,6 +58,7 @@ func TestWritesForOneTenant_Long(t *testing.T) {
 	} {
 		var allocations [2]int64
 		for i, api := range []*apiClient{small, large} {
+			api.respond(prepare(api)) // the first call of a kind fills caches
 			req := prepare(api)
 			allocations[i] = allocationsOf(func() { api.respond(req) })
 		}

@@ -153,7 +153,7 @@ func (b *linkBuilder) result(indexOf func(*index.Builder) index.Index) *Links {
 	return l
 }
 
-// A LinkAdder adds or removes one link after another without copying the index each time. Each set that it returns is valid until it is given back.
+// A LinkAdder adds or removes one link after another without copying the index each time. Each set is valid until it is given back.
 type LinkAdder struct {
 	builder *linkBuilder
 	last    *Links
