@@ -70,6 +70,7 @@ var sections = []section{
 	{"commands", "Commands that find little", measureCommands, 200_000},
 	{"scopes", "Tenants in one project", measureScopes, 0},
 	{"reads", "How reads grow", measureReads, 0},
+	{"scoped-writes", "Writes for one tenant", measureScopedWrites, 0},
 	{"split", "Splitting a permission", measureSplit, 1_000_000},
 	{"large", "A large data set", measureLarge, 10_000_000},
 	{"reload", "Memory while a node replaces its data", measureReload, 10_000_000},
