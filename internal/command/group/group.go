@@ -22,7 +22,7 @@ import (
 func NewCommand(c *api.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "group",
-		SuggestFor: []string{"team"},
+		SuggestFor: []string{"groups", "team"},
 		Short:      "Manage groups and their members",
 		Long: `A group is a principal that has members. Every member has the access that is granted to the group.
 Groups can be nested.

@@ -159,3 +159,9 @@ func TestScopedGroupCommands(t *testing.T) {
 		t.Errorf("the scope is %s", scope)
 	}
 }
+
+// The command was once called groups, which is also the name of a command below remit login.
+func TestGroupsSuggestsGroup(t *testing.T) {
+	t.Parallel()
+	clitest.Says(t, cli.ExitError, []string{"groups"}, `did you mean "group"?`)
+}
