@@ -18,7 +18,8 @@ const (
 	maxMillisBetweenPages  = 60_000
 )
 
-// looksAhead reports whether the current command is a dry run, and does not continue a recent one of the same caller.
+// looksAhead reports whether the current command is a dry run, and does not continue a recent one of the same caller. The history lacks
+// a request's options, so a repetition with others also counts as a continuation. If that stops halfway, its caller gets the error.
 func (b *batch) looksAhead(request Cause) bool {
 	if !b.isDryRun {
 		return false

@@ -281,3 +281,30 @@ func TestLaterPagesOfPeopleAreCurrent(t *testing.T) {
 		}
 	}
 }
+
+// A list of people keeps its cheap scans while something, such as a provider's push, outdates each census at once.
+func TestPagesOfPeopleInAChangingTenant(t *testing.T) {
+	const members, pageSize = 5000, 20
+	api := withWorkspaces(t, 1, 2)
+	w := &scopedTenants{apiClient: api}
+	for first := 0; first < members; first += 100 {
+		var names []string
+		for i := range 100 {
+			names = append(names, fmt.Sprint("member", first+i))
+		}
+		w.try(&fsm.AddMembers{Scope: api.scope(), Group: "group:staff@/ws/0", Members: names})
+	}
+	page := &paginationv1.PaginationRequest{Limit: new(int32(pageSize))}
+	var steps []int64
+	for range 4 {
+		w.try(&fsm.PutRole{Scope: api.scope(), ID: seed.NewID(), Name: fmt.Sprint("unused", len(steps))})
+		req := &accessv1.ListPeopleRequest{ProjectName: project, ResourceUri: "/ws/0", Pagination: page}
+		var resp *accessv1.ListPeopleResponse
+		steps = append(steps, api.stepsOf(func() { resp = api.respond(req).(*accessv1.ListPeopleResponse) }))
+		page.Cursor = &resp.Pagination.NextCursor
+	}
+	withCensus := steps[1]
+	if slices.Max(steps[2:]) > withCensus/2 {
+		t.Errorf("the pages took %v steps: expected only the second to take a census", steps)
+	}
+}

@@ -19,6 +19,7 @@ var (
 )
 
 // Query returns a query that finds all changes of the filter's organisation that match. It is nil if the filter names no subject.
+// It does not narrow the search to escalations.
 func (f *Filter) Query() *fsm.HistoryQuery { return f.query(nil) }
 
 // query is Query with a query that finds the escalations that the filter asks for. That can be nil.

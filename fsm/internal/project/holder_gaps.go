@@ -20,7 +20,7 @@ type gapSurvey struct {
 	*holderPage
 	gaps     gaps
 	bytes    int64
-	limits   []number // the roles that limit the links near the list
+	limits   []number // the result of limitingRoles
 	seen     map[index.Grant]bool
 	suffices map[string]bool // by the value of a grant
 }
@@ -30,16 +30,24 @@ func (l *holderPage) newGapSurvey() *gapSurvey {
 	if !l.Below || l.Subject.Actor != "" {
 		return nil
 	}
-	s := &gapSurvey{holderPage: l, gaps: gaps{}, seen: map[index.Grant]bool{}, suffices: map[string]bool{}}
-	if l.hasRequirements() {
-		for _, link := range l.limitedLinks() {
-			if role, hasRole := link.Limits.Role(); hasRole {
-				s.limits = append(s.limits, role)
-			}
-		}
-		s.limits = slices.Compact(slices.Sorted(slices.Values(s.limits)))
+	return &gapSurvey{holderPage: l, gaps: gaps{}, seen: map[index.Grant]bool{}, suffices: map[string]bool{}}
+}
+
+// limitingRoles returns those that limit the links near the list. Finding them reads all links of the subtree, so a list without grants
+// does not.
+func (s *gapSurvey) limitingRoles() []number {
+	if s.limits != nil {
+		return s.limits
 	}
-	return s
+	roles := []number{}
+	for _, link := range s.limitedLinks() {
+		if role, hasRole := link.Limits.Role(); hasRole {
+			roles = append(roles, role)
+		}
+	}
+	slices.Sort(roles)
+	s.limits = slices.Compact(roles)
+	return s.limits
 }
 
 func (s *gapSurvey) add(g index.Grant) {
@@ -100,8 +108,9 @@ func (s *gapSurvey) givesAlongWith(g index.Grant, permission *Permission) bool {
 	isBlockedBy := func(role number) bool {
 		return rules.PassesOn(role, s.Wanted.target()) && !rules.PassesOn(role, permission.target())
 	}
-	return p.budget.Spend(HoldingSteps+len(s.limits)) && p.stopsNaming(permission.number) == 0 &&
-		p.givesOn(&noCondition, g.Principal, g.Pattern, permission) && !slices.ContainsFunc(s.limits, isBlockedBy)
+	limits := s.limitingRoles()
+	return p.budget.Spend(HoldingSteps+len(limits)) && p.stopsNaming(permission.number) == 0 &&
+		p.givesOn(&noCondition, g.Principal, g.Pattern, permission) && !slices.ContainsFunc(limits, isBlockedBy)
 }
 
 // narrowToGaps limits the linked resources that a search for a principal's further access examines. It returns false if there is none.

@@ -88,6 +88,7 @@ type holderPage struct {
 	users    NamedUsers
 	covers   map[[2]string]*Holding // by group and place, up to maxKept; nil if the group lacks the permission
 	withPass []Link                 // the result of passLinks
+	limited  []Link                 // that of limitedLinks
 }
 
 // subject returns a principal with all its groups, or for ownPart as the list sees it.

@@ -12,7 +12,7 @@ import (
 // subtree.
 func (l *holderPage) passLinks() []Link {
 	if l.withPass == nil && l.project.links.HasPasses() {
-		l.withPass = slices.DeleteFunc(l.limitedLinks(), func(link Link) bool {
+		l.withPass = slices.DeleteFunc(slices.Clone(l.limitedLinks()), func(link Link) bool {
 			_, hasPass := link.Limits.Pass()
 			return !hasPass
 		})
@@ -22,10 +22,14 @@ func (l *holderPage) passLinks() []Link {
 
 // limitedLinks is passLinks for any limits. It is nil only if the project has none.
 func (l *holderPage) limitedLinks() []Link {
-	p := l.project.whole()
-	if !p.links.HasLimited() {
-		return nil
+	if l.limited == nil && l.project.whole().links.HasLimited() {
+		l.limited = l.findLimitedLinks()
 	}
+	return l.limited
+}
+
+func (l *holderPage) findLimitedLinks() []Link {
+	p := l.project.whole()
 	all, places, seen := []Link{}, l.checkedPlaces(l.URI), map[string]bool{}
 	if l.Below {
 		all = slices.AppendSeq(all, Metered(p, LookSteps, p.links.LimitedFrom(l.URI, Link{})))

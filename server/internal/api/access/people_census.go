@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"weak"
 
 	"github.com/remit-io/remit/fsm"
@@ -22,12 +23,16 @@ const (
 )
 
 // A census has all people of a tenant, as one caller saw them at one revision. No index has them in order, so without it each page of a
-// list would scan the tenant. It never changes. A page still comes from the newest state: it looks up in the history whose grants and
-// memberships have changed since, and examines those people again. Any other relevant change takes a new census.
+// list would scan the tenant. Its people never change. A page still comes from the newest state: it looks up in the history whose grants
+// and memberships have changed since, and examines those people again. Any other relevant change outdates the census.
 type census struct {
 	at         fsm.Since
 	rights     weak.Pointer[fsm.Project] // the built-in project, which says whose members the caller sees
 	usesScopes bool
+
+	// unpaidSteps starts at what it has cost. Once it is outdated, pages scan until they have cost as much, and only then take a new one.
+	// So a tenant that keeps changing costs at most twice its scans.
+	unpaidSteps atomic.Int64
 
 	isLarge  bool // then the rest is empty
 	people   []string
@@ -45,24 +50,26 @@ func rightsOf(c *rpc.Call) weak.Pointer[fsm.Project] {
 // no census.
 func (s *Service) findPeople(ctx context.Context, r *roster, text, after string) ([]string, unlistedGroups) {
 	if after != "" {
-		if all, changed := s.censusOf(ctx, r); !all.isLarge {
+		all, changed, isUsable := s.censusOf(ctx, r)
+		if isUsable {
 			return r.findIn(all, changed, text, after), all.unlisted
 		}
+		defer func() { all.unpaidSteps.Add(-int64(r.work.Used())) }()
 	}
 	found := r.find(text, after)
 	return found, r.unlistedGroups()
 }
 
 // censusOf returns a census of a roster's tenant, and the principals about whom it may be wrong by now.
-func (s *Service) censusOf(ctx context.Context, r *roster) (all *census, changed map[string]bool) {
+func (s *Service) censusOf(ctx context.Context, r *roster) (all *census, changed map[string]bool, isUsable bool) {
 	c := r.work.Call
 	name := strings.Join(append([]string{"people", r.project.ID.String(), r.tenant}, c.Caller.Holders()...), "\n")
 	if kept, ok := s.versions.Live.Get(name, s.versions.Uptime()).(*census); ok {
-		if kept.isLarge {
-			return kept, nil
+		if !kept.isLarge {
+			changed, isUsable = r.changedSince(kept)
 		}
-		if changed, ok := r.changedSince(kept); ok {
-			return kept, changed
+		if isUsable || kept.unpaidSteps.Load() > 0 {
+			return kept, changed, isUsable
 		}
 	}
 	r.work.Pause()
@@ -70,10 +77,11 @@ func (s *Service) censusOf(ctx context.Context, r *roster) (all *census, changed
 	defer w.Done()
 	all = newRoster(w, r.project.WithBudget(w.Budget), r.tenant).takeCensus()
 	if w.Err() != nil {
-		return &census{isLarge: true}, nil
+		return &census{isLarge: true}, nil, false
 	}
+	all.unpaidSteps.Store(int64(w.Used()))
 	s.versions.Live.Put(name, all, all.bytes, s.versions.Uptime())
-	return all, nil
+	return all, nil, !all.isLarge
 }
 
 func (r *roster) takeCensus() *census {
@@ -123,9 +131,12 @@ func (r *roster) changedSince(all *census) (changed map[string]bool, ok bool) {
 	changed = map[string]bool{}
 	read := 0
 	for stored := range entries {
+		if !r.work.Spend(rpc.StepsToRead(stored, 1)) {
+			return nil, false
+		}
 		changes := stored.Read().Changes
 		read += 1 + len(changes)
-		if !r.work.Spend(rpc.StepsToRead(stored, 1)) || read > maxCensusChanges {
+		if read > maxCensusChanges {
 			return nil, false
 		}
 		for i := range changes {
