@@ -8,7 +8,7 @@ const (
 	// Tick is the interval of retries, and of rounds without markers, which notice changes of the catalog.
 	Tick = 500 * time.Millisecond
 	// RoundTime is what a round with bulk work should take, because the next revocation waits for it to end.
-	RoundTime     = 70 * time.Millisecond
+	RoundTime     = 60 * time.Millisecond
 	loadRoundTime = 500 * time.Millisecond
 	// repairPatience is how long a repair gives way to other bulk work.
 	repairPatience = 4 * Tick
