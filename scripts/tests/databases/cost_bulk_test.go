@@ -13,41 +13,41 @@ import (
 )
 
 // TestMappingBulk measures large changes with the application of TestMappingSpeed, each beside its baseline. Every contender has its own
-// PostgreSQL server and three nodes, and is alone on the machine.
+// PostgreSQL server and three nodes. They take turns, because the speed of a shared machine drifts.
 func TestMappingBulk(t *testing.T) {
 	records := setting(t, "REMIT_TEST_RECORDS", 0)
 	if records == 0 || os.Getenv("REMIT_TEST_AGAINST") == "" {
 		t.Skip("run make bench-sync")
 	}
-	var loads, updates, deletions [2]bulkCost
+	both := [2]bulkRig{newBulkRig(t, records, os.Getenv("REMIT_TEST_AGAINST")), newBulkRig(t, records, "")}
+	var loads, updates, deletions pairedCosts
 	var denials pairedSamples
-	var imported bulkCost
-	files := t.TempDir()
-	t.Run("current", func(t *testing.T) {
-		b := newBulkRig(t, records, "")
-		loads[1] = b.load()
-		b.export(files)
-		updates[1], denials[1] = b.update("editor")
-		deletions[1] = b.deleteSpace()
-	})
-	t.Run("import", func(t *testing.T) { imported = newBulkRig(t, 0, "").importFrom(files) })
-	t.Run("release", func(t *testing.T) {
-		b := newBulkRig(t, records, os.Getenv("REMIT_TEST_AGAINST"))
-		loads[0] = b.load()
-		updates[0], denials[0] = b.update("editor")
-		deletions[0] = b.deleteSpace()
-	})
-	if len(denials[0]) == 0 || len(denials[1]) == 0 {
-		return
+	for side, b := range both {
+		loads.add(side, b.load())
 	}
-	printBulkCosts(fmt.Sprintf("A first load of %d records", records), loads, records)
+	files := t.TempDir()
+	both[1].export(files)
+	var imported bulkCost
+	t.Run("import", func(t *testing.T) { imported = newBulkRig(t, 0, "").importFrom(files) })
+	for turn := range setting(t, "REMIT_TEST_PASSES", 3) {
+		order := []int{turn % 2, 1 - turn%2}
+		for _, side := range order {
+			cost, times := both[side].update([]string{"editor", "viewer"}[turn%2])
+			updates.add(side, cost)
+			denials[side] = append(denials[side], times...)
+		}
+		for _, side := range order {
+			deletions.add(side, both[side].deleteSpace())
+		}
+	}
+	loads.print(fmt.Sprintf("A first load of %d records", records), records)
 	fmt.Printf("  remit import of the same records takes %.1f s, and the current load %.2f times as long\n",
-		imported.elapsed.Seconds(), loads[1].elapsed.Seconds()/imported.elapsed.Seconds())
-	printBulkCosts(fmt.Sprintf("An update of %d rows in one tenant", records/10), updates, records/10)
+		imported.elapsed.Seconds(), loads[1][0].elapsed.Seconds()/imported.elapsed.Seconds())
+	updates.print(fmt.Sprintf("An update of %d rows in one tenant", records/10), records/10)
 	denials.printMedian("commit to denial in other tenants meanwhile, median in ms")
 	denials.printQuantile("the same, p99", 0.99)
 	pages := spacePages(records / 10)
-	printBulkCosts(fmt.Sprintf("Deleting a space of %d linked pages", pages), deletions, pages)
+	deletions.print(fmt.Sprintf("Deleting a space of %d linked pages", pages), pages)
 }
 
 // A bulkRig has the tables of TestMappingSpeed, and the mapping's SQL, relay and nodes of one version.
@@ -173,10 +173,21 @@ func (b bulkRig) deleteSpace() bulkCost {
 	})
 }
 
-func printBulkCosts(title string, costs [2]bulkCost, rows int) {
+// pairedCosts has the measurements of each contender.
+type pairedCosts [2][]bulkCost
+
+func (p *pairedCosts) add(side int, cost bulkCost) { p[side] = append(p[side], cost) }
+
+// print shows the medians.
+func (p *pairedCosts) print(title string, rows int) {
 	printCostHeading(title)
 	line := func(label string, value func(bulkCost) float64) {
-		samples := pairedSamples{{value(costs[0])}, {value(costs[1])}}
+		var samples pairedSamples
+		for side, costs := range p {
+			for _, cost := range costs {
+				samples.add(side, value(cost))
+			}
+		}
 		samples.printMedian(label)
 	}
 	line("seconds until it is delivered", func(c bulkCost) float64 { return c.elapsed.Seconds() })
