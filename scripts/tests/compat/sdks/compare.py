@@ -7,15 +7,23 @@ import pkgutil
 import sys
 from collections.abc import Callable, Iterator
 from types import NoneType, UnionType
-from typing import Any, ForwardRef, Literal, Union, get_args, get_origin
+from typing import Any, ForwardRef, Literal, Union, clear_overloads, get_args, get_origin, get_overloads
 
 PACKAGE = "remit_client"
 Parameter = inspect.Parameter
 
 
+@dataclasses.dataclass
+class Function:
+    """Has the signature of each overload, or else its own."""
+
+    signatures: list[inspect.Signature]
+
+
 def load(root: str) -> dict[str, Any]:
-    """Return the public names, with the members of classes. Functions become signatures, and attributes types."""
+    """Return the public names, with the members of classes. Attributes become types."""
     sys.path.insert(0, f"{root}/src")
+    clear_overloads()  # those of the other SDK have the same names
     package = importlib.import_module(PACKAGE)
     names = [m.name for m in pkgutil.iter_modules(package.__path__) if not m.name.startswith("_")]
     found: dict[str, Any] = {}
@@ -31,7 +39,7 @@ def describe(at: str, value: Any) -> Iterator[tuple[str, Any]]:
     if isinstance(value, property) and value.fget:
         yield at, inspect.signature(value.fget).return_annotation
     elif inspect.isfunction(value) or inspect.ismethod(value):
-        yield at, inspect.signature(value)
+        yield at, Function([inspect.signature(one) for one in get_overloads(value) or [value]])
         yield f"{at} as {'a coroutine' if inspect.iscoroutinefunction(value) else 'a function'}", Any
     else:
         yield at, Any
@@ -105,12 +113,18 @@ def compare_signatures(old: inspect.Signature, new: inspect.Signature) -> Iterat
         yield f"() is read, and changed from {old.return_annotation} to {new.return_annotation}"
 
 
+def compare_functions(old: Function, new: Function) -> Iterator[str]:
+    """Compare each old signature with the new one that fits it best."""
+    for signature in old.signatures:
+        yield from min((list(compare_signatures(signature, other)) for other in new.signatures), key=len)
+
+
 def compare(before: dict[str, Any], after: dict[str, Any]) -> Iterator[str]:
     for at, old in before.items():
         if at not in after:
             yield f"{at} is gone"
-        elif isinstance(old, inspect.Signature) and isinstance(after[at], inspect.Signature):
-            yield from (at + problem for problem in compare_signatures(old, after[at]))
+        elif isinstance(old, Function) and isinstance(after[at], Function):
+            yield from (at + problem for problem in compare_functions(old, after[at]))
         elif not fits(after[at], old):
             yield f"{at} is read, and changed from {old} to {after[at]}"
 

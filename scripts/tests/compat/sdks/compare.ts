@@ -24,8 +24,8 @@ const program = ts.createProgram([...oldEntries.values(), ...newEntries.values()
   types: [],
 });
 const checker = program.getTypeChecker();
-const problems = new Set<string>();
-const compared = { read: new Map<ts.Type, Set<ts.Type>>(), provided: new Map<ts.Type, Set<ts.Type>>() };
+let problems = new Set<string>();
+let compared = { read: new Map<ts.Type, Set<ts.Type>>(), provided: new Map<ts.Type, Set<ts.Type>>() };
 
 const text = (type: ts.Type) => checker.typeToString(type, undefined, ts.TypeFormatFlags.NoTruncation);
 const members = (type: ts.Type) => (type.isUnion() ? type.types : [type]);
@@ -100,12 +100,28 @@ function compareRecords(old: ts.Type, now: ts.Type, use: Use, at: string): void 
   const [oldItem, newItem] = [old.getStringIndexType(), now.getStringIndexType()];
   if (oldItem && newItem) compare(oldItem, newItem, use, `${at}[]`);
   for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
-    checker.getSignaturesOfType(old, kind).forEach((signature, i) => {
-      const kept = checker.getSignaturesOfType(now, kind).at(i);
+    const [earlier, later] = [checker.getSignaturesOfType(old, kind), checker.getSignaturesOfType(now, kind)];
+    earlier.forEach((signature, i) => {
+      const kept = later.length > earlier.length ? closest(signature, later, use) : later.at(i);
       if (kept) compareSignatures(signature, kept, use, at);
       else problems.add(`${at} has lost a signature`);
     });
   }
+}
+
+/** Returns the overload with the fewest problems, because a new one can come first. It reports none of them. */
+function closest(old: ts.Signature, overloads: readonly ts.Signature[], use: Use): ts.Signature {
+  const [reported, known] = [problems, compared];
+  const copy = (pairs: Map<ts.Type, Set<ts.Type>>) => new Map([...pairs].map(([type, all]) => [type, new Set(all)]));
+  const counts = overloads.map((overload) => {
+    problems = new Set();
+    compared = { read: copy(known.read), provided: copy(known.provided) };
+    compareSignatures(old, overload, use, '');
+    return problems.size;
+  });
+  problems = reported;
+  compared = known;
+  return overloads[counts.indexOf(Math.min(...counts))];
 }
 
 function compareSignatures(old: ts.Signature, now: ts.Signature, use: Use, at: string): void {
