@@ -178,20 +178,20 @@ func TestRemovingAndMovingManyLongResources(t *testing.T) {
 func TestDescendantsCostWhatTheTenantHolds(t *testing.T) {
 	m := newFixture(t)
 	var steps [][2]int
-	for tenant := range 500 {
+	for tenant := range 2000 {
 		ws := fmt.Sprint("/ws/", tenant)
 		m.apply(&PutGrant{m.scope, Everyone, ws + "/public", []ID{readID}, nil}, &PutGrant{m.scope, "group:" + ws, ws + "/root", []ID{readID}, nil},
 			&LinkResource{m.scope, ws + "/a", ws + "/root", nil, false}, &LinkResource{m.scope, ws + "/b", ws + "/a", nil, false})
-		cost := func(principal, uri string) int {
+		cost := func(principal, uri string, heirs ...string) int {
 			return m.stepsOf(func(p *Project) {
 				d := Descendants{Subject: Subject{Principal: principal}, URI: uri}
-				if got := slices.Collect(d.After(p, "")); !slices.Equal(got, []string{uri, "/ws/1/a", "/ws/1/b"}) {
+				if got := slices.Collect(d.After(p, "")); !slices.Equal(got, append([]string{uri}, heirs...)) {
 					t.Errorf("%s: %v", principal, got)
 				}
 			})
 		}
-		if tenant == 49 || tenant == 499 {
-			steps = append(steps, [2]int{cost("anna", "/ws/1"), cost("group:/ws/1", "/")})
+		if tenant == 199 || tenant == 1999 {
+			steps = append(steps, [2]int{cost("anna", "/ws/1"), cost("group:/ws/1", "/", "/ws/1/a", "/ws/1/b")})
 		}
 	}
 	if steps[0] != steps[1] {
