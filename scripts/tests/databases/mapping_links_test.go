@@ -245,20 +245,20 @@ tables:
 
 func TestMappingLimitsNeedTheLevel(t *testing.T) {
 	t.Parallel()
-	testLimitsAreRejected(t, startRemit(t, "REMIT_MAX_LEVEL=33"))
+	testLimitsAreRejected(t, startRemit(t, "REMIT_MAX_LEVEL=33"), "needs cluster feature level 34")
 }
 
-func testLimitsAreRejected(t *testing.T, old remit) {
+func testLimitsAreRejected(t *testing.T, old remit, want string) {
 	s := &deployRig{newMappingRig(t, newPostgres(t, memoryDir(t), "fsync=off"), old.node)}
 	s.exec(limitedTables)
 	policy := strings.Replace(standardPolicy, "write: Write", "write: Write, pass: Pass", 1)
-	s.using(currentBinary(t)).fails("needs cluster feature level 34", "deploy --dir "+s.directory(policy, limitedMapping))
+	s.using(currentBinary(t)).fails(want, "deploy --dir "+s.directory(policy, limitedMapping))
 }
 
 // TestReleasedMappingWithLimits requires the previous release to fail on limits, as a node and as a relay.
 func TestReleasedMappingWithLimits(t *testing.T) {
 	released := releasedBinary(t)
-	t.Run("node", func(t *testing.T) { testLimitsAreRejected(t, startBinary(t, released)) })
+	t.Run("node", func(t *testing.T) { testLimitsAreRejected(t, startBinary(t, released), "needs a cluster at feature level 34") })
 	t.Run("relay", func(t *testing.T) {
 		s := newDeployRig(t, newPostgres(t, memoryDir(t), "fsync=off"))
 		s.exec(limitedTables + `; UPDATE pages SET restricted = true`)
