@@ -258,7 +258,9 @@ func testLimitsAreRejected(t *testing.T, old remit, want string) {
 // TestReleasedMappingWithLimits requires the previous release to fail on limits, as a node and as a relay.
 func TestReleasedMappingWithLimits(t *testing.T) {
 	released := releasedBinary(t)
-	t.Run("node", func(t *testing.T) { testLimitsAreRejected(t, startBinary(t, released), "needs a cluster at feature level 34") })
+	t.Run("node", func(t *testing.T) {
+		testLimitsAreRejected(t, startBinary(t, released), "needs a cluster at feature level 34")
+	})
 	t.Run("relay", func(t *testing.T) {
 		s := newDeployRig(t, newPostgres(t, memoryDir(t), "fsync=off"))
 		s.exec(limitedTables + `; UPDATE pages SET restricted = true`)
