@@ -140,10 +140,42 @@ def test_a_lambda_that_tracks_no_closure_cannot_keep_a_condition(db):
             select(readable)
 
 
-def test_a_baked_query_cannot_keep_a_condition(db):
-    query = baked.bakery()(lambda session: session.query(Note).filter(only(1)))
-    with pytest.raises(sa.exc.InvalidRequestError, match="Pass it directly"):
-        query(db).all()
+@pytest.mark.parametrize("condition", [new_condition, stored_condition])
+def test_a_baked_query_cannot_keep_a_condition(db, condition):
+    query = baked.bakery()(lambda session: session.query(Note).filter(condition()))
+    for id in (1, 2):
+        current_id.set(id)
+        current_condition.set(only(id))
+        with pytest.raises(sa.exc.InvalidRequestError, match="Pass it directly"):
+            query(db).all()
+
+
+@pytest.mark.parametrize("lazy", ["select", "selectin", "joined"])
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_a_relationship_cannot_keep_a_condition(sqlite, lazy, is_stored):
+    class Other(orm.DeclarativeBase):
+        pass
+
+    def new():
+        return covered(Note.__table__.c.path, Where(["/note/1"]))
+
+    stored = new()
+
+    def join():
+        return sa.and_(Parent.id == Child.folder_id, stored if is_stored else new())
+
+    class Child(Other):
+        __table__ = Note.__table__
+
+    class Parent(Other):
+        __table__ = Folder.__table__
+        readable = orm.relationship(Child, primaryjoin=join, lazy=lazy, viewonly=True)
+
+    try:
+        with pytest.raises(sa.exc.InvalidRequestError, match="Pass it directly"):
+            assert sqlite.get(Parent, 1).readable
+    finally:
+        Other.registry.dispose()
 
 
 def test_a_mapping_cannot_keep_a_condition(sqlite):

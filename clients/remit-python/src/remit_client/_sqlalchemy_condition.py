@@ -22,7 +22,7 @@ from sqlalchemy.types import NULLTYPE, TypeEngine
 
 from ._list_filter import FilterColumn, FilterNode
 from ._sql import Storage, render
-from ._sqlalchemy_lambdas import is_inside_lambda, is_kept_by_lambda, kept_condition
+from ._sqlalchemy_lambdas import is_being_kept, is_kept_by_lambda, kept_condition
 from ._where import Where
 
 _MARK = re.compile(r"\{(c?)(\d+)\}")
@@ -35,7 +35,7 @@ class Condition(FunctionElement[bool]):
     inherit_cache = False
 
     def __init__(self, source: FilterNode | Where, columns: Mapping[str, Any]) -> None:
-        if is_inside_lambda():
+        if is_being_kept():
             raise kept_condition()
         super().__init__(*columns.values())  # as arguments, the ORM adapts them to its aliases
         self.source = source
@@ -44,6 +44,11 @@ class Condition(FunctionElement[bool]):
 
     def self_group(self, against: Any = None) -> "Condition":
         return self  # otherwise SQLite and MySQL get "(…) = 1", for which they use no index
+
+    def _clone(self, **options: Any) -> "Condition":
+        if is_being_kept():  # a relationship copies its join
+            raise kept_condition()
+        return super()._clone(**options)
 
     def _gen_cache_key(self, anon_map: Any, bindparams: list[Any]) -> Any:
         place, is_repeated = anon_map.get_anon(self)
@@ -143,7 +148,7 @@ def _places(kind: TypeEngine[Any]) -> int | None:
 
 @compiles(Condition)
 def _compile(element: Condition, compiler: SQLCompiler, **options: Any) -> str:
-    if is_kept_by_lambda(element.remit_identity):
+    if is_being_kept() or is_kept_by_lambda(element.remit_identity):
         raise kept_condition()
     rendering = _Rendering(element, compiler.dialect)
     parameters = rendering.parameters

@@ -14,6 +14,8 @@ _KEEPERS = {
     "_resolve_with_args": "sqlalchemy.sql.lambdas",
     "_bake": "sqlalchemy.ext.baked",
     "_retrieve_baked_query": "sqlalchemy.ext.baked",
+    "_iter": "sqlalchemy.ext.baked",
+    "do_init": "sqlalchemy.orm.relationships",
 }
 
 
@@ -25,8 +27,8 @@ def kept_condition() -> InvalidRequestError:
     )
 
 
-def is_inside_lambda() -> bool:
-    """Return whether SQLAlchemy is calling a lambda whose result it will keep."""
+def is_being_kept() -> bool:
+    """Return whether SQLAlchemy will keep what it is building: a lambda's result, a baked query or a relationship."""
     frame: FrameType | None = sys._getframe()
     while frame:
         module = _KEEPERS.get(frame.f_code.co_name)
