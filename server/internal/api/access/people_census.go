@@ -18,6 +18,8 @@ const (
 	maxCensusBytes, maxCensusSteps = 16 << 20, rpc.MaxSteps * 3 / 4
 	// maxCensusChanges is how many changes a page reads before it takes a new census instead.
 	maxCensusChanges = 1000
+	// maxCensuses is how many a node takes at once. No other limit counts their memory until they are complete.
+	maxCensuses = 2
 	// sortSteps is the cost of sorting one name.
 	sortSteps = 4
 )
@@ -71,6 +73,10 @@ func (s *Service) censusOf(ctx context.Context, r *roster) (all *census, changed
 		if isUsable || kept.unpaidSteps.Load() > 0 {
 			return kept, changed, isUsable
 		}
+	}
+	defer s.censuses.Add(-1)
+	if s.censuses.Add(1) > maxCensuses {
+		return &census{isLarge: true}, nil, false
 	}
 	r.work.Pause()
 	w := s.Work(ctx, c) // so that the page has its whole budget if the tenant is too large

@@ -2,6 +2,8 @@
 package access
 
 import (
+	"sync/atomic"
+
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -12,6 +14,7 @@ type Service struct {
 	*rpc.Writer
 	versions *rpc.Versions
 	peers    *rpc.Peers
+	censuses atomic.Int32 // how many are being taken
 }
 
 var _ accessv1.AccessServiceServer = (*Service)(nil)
