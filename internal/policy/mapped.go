@@ -130,7 +130,7 @@ func (l looker) lookAtMappings(node grpc.ClientConnInterface, f *file, prune boo
 
 // lookAtPatterns finds none for a key that may not read mappings. A node then rejects what the plan should have left out.
 func (l looker) lookAtPatterns(registry mappingsv1.MappingsServiceClient) error {
-	listed, err := registry.ListMappings(l.ctx, &mappingsv1.ListMappingsRequest{ProjectName: l.name, Token: l.token})
+	listed, err := registry.ListMappings(l.ctx, &mappingsv1.ListMappingsRequest{ProjectName: l.name, Tenant: api.WithoutProblems, Token: l.token})
 	if isUnreadable(err) {
 		return nil
 	}

@@ -174,7 +174,8 @@ func (h *handler) searchSubject(request object) (respond, error) {
 	asked := &accessv1.ListHoldersRequest{
 		ActorId: in.actor, Values: in.values,
 		Permission: permission, ResourceUri: uri, Parents: parents, Pagination: r.page(request), ExpandGroups: prefix != groupPrefix,
-		AcceptStops: true, AcceptClosedResources: true, // closed resources below it do not matter
+		AcceptStops: true, AcceptClosedResources: true,
+		MaxClosedResources: 1, OmitStopsBelow: true, // what is below the resource does not matter
 	}
 	return func(c *httpapi.Call) (any, error) {
 		answer := &found[subject]{Results: []subject{}}

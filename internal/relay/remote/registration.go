@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/internal/client/api"
 	"github.com/remit-io/remit/internal/mapping"
 	"github.com/remit-io/remit/internal/planner"
 	"github.com/remit-io/remit/internal/relay/fencing"
@@ -32,7 +33,7 @@ func IsUnregistered(err error) bool {
 // Mappings returns the names of those that have a record.
 func (p *Project) Mappings(ctx context.Context) (names []string, err error) {
 	listed, err := p.Registry().ListMappings(ctx, &mappingsv1.ListMappingsRequest{
-		ProjectName: p.Name, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+		ProjectName: p.Name, Tenant: api.WithoutProblems, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 	})
 	for _, m := range listed.GetMappings() {
 		names = append(names, m.Name)
@@ -43,7 +44,7 @@ func (p *Project) Mappings(ctx context.Context) (names []string, err error) {
 // IsStale reports whether a mapping is beyond its lag bound.
 func (p *Project) IsStale(ctx context.Context, name string) (bool, error) {
 	listed, err := p.Registry().ListMappings(ctx, &mappingsv1.ListMappingsRequest{
-		ProjectName: p.Name, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+		ProjectName: p.Name, Tenant: api.WithoutProblems, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 	})
 	return slices.ContainsFunc(listed.GetMappings(), func(m *mappingsv1.Mapping) bool { return m.Name == name && m.Stale }), err
 }
