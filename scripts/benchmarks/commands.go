@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
@@ -42,6 +43,9 @@ func measureCommands(ctx context.Context, s settings) error {
 				return err
 			}
 		}
+		if err := createTenantKeys(ctx, c.leader, s.grants/tenantGrants); err != nil {
+			return err
+		}
 		clusters = append(clusters, c)
 	}
 	known, unknown, folder := "user:"+fixedUUID("user", 0, 0), "user:"+fixedUUID("nobody", 0, 0), tenantFolder(0, 0)
@@ -56,6 +60,8 @@ func measureCommands(ctx context.Context, s settings) error {
 		{"grants, unknown user", "grants " + unknown},
 		{"who, no holders", "who " + unusedPermission + " --on / --below"},
 		{"history, no escalations", "history --escalations"},
+		{"grant, new user and tenant", fmt.Sprintf("grant %s --permission %s --on %s --dry-run", unknown, permission, tenantFolder(-1, 0))},
+		{"start, not stopped", "start " + known},
 	} {
 		var rows []*row
 		for _, c := range clusters {
@@ -77,7 +83,7 @@ func tenantFolder(tenant, i int) string {
 	return "/ws/" + fixedUUID("tenant", tenant, 0) + "/folder/" + fixedUUID("folder", tenant, i)
 }
 
-// linkedTenant returns the changes for a tree of linked folders with grants, of which a fifth expire.
+// linkedTenant returns the changes for a tree of linked folders with grants, of which a fifth expire, and its users' names.
 func linkedTenant(tenant int) (changes []*changesv1.Change) {
 	for i := 1; i <= tenantFolders; i++ {
 		link := &changesv1.LinkResourceRequest{ResourceUri: tenantFolder(tenant, i), ParentUri: tenantFolder(tenant, (i-1)/3)}
@@ -90,7 +96,22 @@ func linkedTenant(tenant int) (changes []*changesv1.Change) {
 		}
 		changes = append(changes, change)
 	}
+	for i := range tenantUsers {
+		name := &changesv1.SetPrincipalNameRequest{PrincipalId: "user:" + fixedUUID("user", tenant, i), DisplayName: fmt.Sprint("Anna Smith ", i)}
+		changes = append(changes, &changesv1.Change{Change: &changesv1.Change_SetPrincipalName{SetPrincipalName: name}})
+	}
 	return changes
+}
+
+func createTenantKeys(ctx context.Context, n *harness.Node, tenants int) error {
+	client := organisationv1.NewOrganisationServiceClient(n)
+	for tenant := range tenants {
+		_, err := client.CreateAPIKey(ctx, &organisationv1.CreateAPIKeyRequest{ProjectName: project, Name: fixedUUID("tenant", tenant, 0)})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // commandCPU repeats a command for a while, because the node's CPU time has a resolution of 10 ms. It returns the means.

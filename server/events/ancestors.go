@@ -116,8 +116,8 @@ func (a *WatchedAncestors) find(p *fsm.Project) {
 // from where must not show in the events that it gets.
 func (v *Viewer) visibleSubtrees(f *Filter) map[fsm.ID][]string {
 	all := map[fsm.ID][]string{}
-	for p := range f.Organisation.Projects("") {
-		if p.LinkCount() == 0 || f.Project != "" && f.Project != p.Name || !v.ActsOn(p.ID) {
+	for p := range f.Organisation.SelectProjects(f.Project) {
+		if p.LinkCount() == 0 || !v.ActsOn(p.ID) {
 			continue
 		}
 		if v.holds(auditRight, "project", p.Name) || v.HoldsWithin(p, auditRight, f.Resource) {

@@ -195,8 +195,8 @@ func (f *Filter) FindRequired(budget *fsm.Budget) {
 		return
 	}
 	f.Required = map[fsm.ID]bool{}
-	for p := range f.Organisation.Projects("") {
-		if !p.HasRequirements() || f.Project != "" && f.Project != p.Name || !budget.Spend(1) {
+	for p := range f.Organisation.SelectProjects(f.Project) {
+		if !p.HasRequirements() || !budget.Spend(1) {
 			continue
 		}
 		wanted, _ := p.Permission(f.Permission)

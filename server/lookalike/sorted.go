@@ -3,6 +3,7 @@ package lookalike
 import (
 	"bytes"
 	"iter"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -38,6 +39,29 @@ func (s Sorted) Alike(name string, goesOn func(read string) bool) iter.Seq[strin
 			other, ok = s.first(after)
 		}
 	}
+}
+
+// AlikeChildren is Alike for the segment that follows a parent, among paths. It returns each such child once, in order.
+func (s Sorted) AlikeChildren(parent, segment string, goesOn func(read string) bool) (children []string) {
+	prefix := strings.TrimSuffix(parent, "/") + "/"
+	wanted := []byte(strings.TrimSpace(Fold(segment)))
+	names := newFolder()
+	path, ok := s.first(prefix)
+	for ok && strings.HasPrefix(path, prefix) && goesOn(path) {
+		other, _, isBelow := strings.Cut(path[len(prefix):], "/")
+		after := prefix + other
+		if isBelow {
+			after += "/" + behind
+		}
+		if beginning, differs := names.differentBeginning(other, wanted); differs {
+			after = prefix + beginning + behind
+		} else if bytes.Equal(bytes.TrimSpace(names.fold(other)), wanted) {
+			children = append(children, prefix+other)
+		}
+		path, ok = s.first(after)
+	}
+	slices.Sort(children) // a child can come twice: /a, /a-b, /a/c
+	return slices.Compact(children)
 }
 
 // differentBeginning returns the shortest beginning of a name with which no name can look like the wanted one, which is folded.

@@ -41,6 +41,31 @@ func TestAlikeAgreesWithAScan(t *testing.T) {
 	}
 }
 
+func TestAlikeChildrenAgreeWithAScan(t *testing.T) {
+	segments := randomNames(400)
+	paths := []string{"/", "/w", "/ws", "/ws-a", "/ws0/a"}
+	for i, segment := range segments {
+		for _, below := range [][]string{{""}, {"/a", "/b/c"}, {"", "/a"}}[i%3] {
+			paths = append(paths, "/ws/"+segment+below)
+		}
+	}
+	slices.Sort(paths)
+	for _, name := range append(randomNames(500), "x") {
+		var want []string
+		for _, segment := range segments {
+			if segment == name || Are(segment, name) {
+				want = append(want, "/ws/"+segment)
+			}
+		}
+		if got := sortedOf(paths).AlikeChildren("/ws", name, func(string) bool { return true }); !slices.Equal(got, want) {
+			t.Fatalf("%+q: got %+q, want %+q", name, got, want)
+		}
+	}
+	if got := sortedOf(paths).AlikeChildren("/", "WS", func(string) bool { return true }); !slices.Equal(got, []string{"/ws"}) {
+		t.Errorf("below the root: got %+q", got)
+	}
+}
+
 func TestAlikeReadsFewNames(t *testing.T) {
 	var names []string
 	for i := range 20_000 {

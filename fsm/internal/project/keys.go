@@ -67,9 +67,9 @@ func HasProjectOf(o *Organisation, k *Key) bool {
 type keyList struct {
 	base.OrderedMap[*Key]
 	valid, bytes int64
-	// Each tenant can have its own keys, so a write must not look at all of them. A key is in at most one of these.
+	// Each tenant can have its own keys, so a call must not look at all of them.
 	invalid base.OrderedMap[*Key] // by agePlace
-	bound   base.OrderedMap[*Key] // the valid ones with an actor, by actorPlace
+	bound   base.OrderedMap[*Key] // those with an actor, by actorPlace
 }
 
 // agePlace sorts the oldest key first. Flipping the sign bit keeps that true for a time before 1970.
@@ -92,20 +92,14 @@ func copyIfUsed(keys base.OrderedMap[*Key]) base.OrderedMap[*Key] {
 	return keys.Copy()
 }
 
-// indexOf returns the further index that a key belongs in, if any, and its place there.
-func (l *keyList) indexOf(k *Key) (_ *base.OrderedMap[*Key], place string) {
-	switch {
-	case k.Invalidated:
-		return &l.invalid, k.agePlace()
-	case k.Actor != "":
-		return &l.bound, k.actorPlace()
-	}
-	return nil, ""
+// boundTo yields the keys that have an actor, starting after the given KeyPlace.
+func (l *keyList) boundTo(actor, after string) iter.Seq[*Key] {
+	return base.While(l.bound.After(actor+"\x00"+after), func(k *Key) bool { return k.Actor == actor })
 }
 
-// boundTo yields the valid keys that have an actor, in order.
-func (l *keyList) boundTo(actor string) iter.Seq[*Key] {
-	return base.While(l.bound.From(actor+"\x00"), func(k *Key) bool { return k.Actor == actor })
+// KeysBoundTo is Keys for those with one actor.
+func (p *Project) KeysBoundTo(actor, after string) iter.Seq[*Key] {
+	return p.keys.boundTo(actor, after)
 }
 
 // put adds a key, or replaces the one with the same KeyPlace.
@@ -113,15 +107,21 @@ func (l *keyList) put(k *Key) {
 	l.remove(k)
 	l.Set(k.place(), k)
 	l.bytes += k.bytes()
-	if !k.Invalidated {
+	if k.Invalidated {
+		addKey(&l.invalid, k.agePlace(), k)
+	} else {
 		l.valid++
 	}
-	if keys, place := l.indexOf(k); keys != nil {
-		if keys.IsZero() {
-			*keys = keys.Copy()
-		}
-		keys.Set(place, k)
+	if k.Actor != "" {
+		addKey(&l.bound, k.actorPlace(), k)
 	}
+}
+
+func addKey(keys *base.OrderedMap[*Key], place string, k *Key) {
+	if keys.IsZero() {
+		*keys = keys.Copy()
+	}
+	keys.Set(place, k)
 }
 
 func (l *keyList) remove(k *Key) {
@@ -130,11 +130,13 @@ func (l *keyList) remove(k *Key) {
 		return
 	}
 	l.bytes -= old.bytes()
-	if !old.Invalidated {
+	if old.Invalidated {
+		l.invalid.Delete(old.agePlace())
+	} else {
 		l.valid--
 	}
-	if keys, place := l.indexOf(old); keys != nil {
-		keys.Delete(place)
+	if old.Actor != "" {
+		l.bound.Delete(old.actorPlace())
 	}
 }
 

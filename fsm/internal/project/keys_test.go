@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-// scanKeys returns the oldest invalid key, of which the first by name wins a tie, and the valid keys of an actor.
+// scanKeys returns the oldest invalid key, of which the first by name wins a tie, and the keys of an actor.
 func scanKeys(l keyList, actor string) (oldest *Key, bound []*Key) {
 	for k := range l.From("") {
 		if k.Invalidated && (oldest == nil || k.Created < oldest.Created) {
 			oldest = k
 		}
-		if !k.Invalidated && k.Actor == actor {
+		if k.Actor == actor {
 			bound = append(bound, k)
 		}
 	}
@@ -43,7 +43,7 @@ func TestKeyIndexesAgreeWithAScan(t *testing.T) {
 		if version.invalid.Len() > 0 {
 			oldest, _ = version.invalid.Get(version.invalid.KeyAt(0))
 		}
-		bound := slices.Collect(version.boundTo("agent"))
+		bound := slices.Collect(version.boundTo("agent", ""))
 		if oldest != wantOldest || !slices.Equal(bound, wantBound) {
 			t.Fatalf("version %d: got %+v and %d bound keys, want %+v and %d", i, oldest, len(bound), wantOldest, len(wantBound))
 		}

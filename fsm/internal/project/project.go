@@ -104,6 +104,14 @@ func (o *Organisation) ProjectByID(id ID) (*Project, bool) { return o.Project(Pr
 // Projects yields the projects in order of name, starting after the given name.
 func (o *Organisation) Projects(after string) iter.Seq[*Project] { return o.projects.After(after) }
 
+// SelectProjects yields the project with a name, if it exists, or all projects for an empty name.
+func (o *Organisation) SelectProjects(name string) iter.Seq[*Project] {
+	if name == "" {
+		return o.Projects("")
+	}
+	return base.While(o.projects.From(name), func(p *Project) bool { return p.Name == name })
+}
+
 // Keys yields the project's API keys, invalid ones too, in order of KeyPlace, starting after the
 // given place.
 func (p *Project) Keys(after string) iter.Seq[*Key] { return p.keys.After(after) }

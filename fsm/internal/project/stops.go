@@ -82,8 +82,10 @@ func (p View) KeysStoppedWith(principal string) (keys []string) {
 	if IsKeyPrincipal(principal) {
 		keys = append(keys, principal)
 	}
-	for k := range p.keys.boundTo(principal) {
-		keys = append(keys, KeyPrincipal(k.ID))
+	for k := range p.keys.boundTo(principal, "") {
+		if !k.Invalidated {
+			keys = append(keys, KeyPrincipal(k.ID))
+		}
 	}
 	return keys
 }

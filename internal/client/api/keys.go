@@ -1,11 +1,13 @@
 package api
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/internal/cli"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
@@ -13,10 +15,9 @@ import (
 // FindKey resolves what follows "key:" in a principal: the ID of a key, or the name of a valid one. It searches the project, and then the
 // organisation's keys. It returns nil if it finds none, but the caller may not list them all.
 func (c *Connection) FindKey(cmd *cobra.Command, name string) (*organisationv1.APIKey, error) {
-	client := organisationv1.NewOrganisationServiceClient(c.Node())
 	isDenied := false
 	for _, project := range []string{c.Project, AdminProject} {
-		all, err := Collect(cmd.Context(), All(), client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: project})
+		found, err := c.keysMeant(cmd.Context(), project, name)
 		if IsDenied(err) {
 			isDenied = true
 			continue
@@ -24,9 +25,6 @@ func (c *Connection) FindKey(cmd *cobra.Command, name string) (*organisationv1.A
 		if err != nil {
 			return nil, err
 		}
-		found := slices.DeleteFunc(all.ApiKeys, func(key *organisationv1.APIKey) bool {
-			return !strings.EqualFold(key.Id, name) && (key.Name != name || key.Invalidated)
-		})
 		if len(found) > 1 {
 			return nil, cli.Usagef("%d valid keys are named %s: specify one by ID, as key:ID", len(found), cli.Name(name))
 		}
@@ -38,4 +36,25 @@ func (c *Connection) FindKey(cmd *cobra.Command, name string) (*organisationv1.A
 		return nil, nil
 	}
 	return nil, cli.Usagef("no valid key named %s exists in project %s or in the organisation: remit key list shows the keys", cli.Name(name), cli.Name(c.Project))
+}
+
+// keysMeant returns the key that has a text as its ID, or else the valid keys that have it as their name.
+func (c *Connection) keysMeant(ctx context.Context, project, text string) ([]*organisationv1.APIKey, error) {
+	if _, isID := fsm.ParseID(text); isID {
+		found, err := c.ListKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: project, Id: &text},
+			func(key *organisationv1.APIKey) bool { return strings.EqualFold(key.Id, text) })
+		if err != nil || len(found) > 0 {
+			return found, err
+		}
+	}
+	return c.ListKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: project, Name: &text},
+		func(key *organisationv1.APIKey) bool { return key.Name == text && !key.Invalidated })
+}
+
+// ListKeys returns the wanted keys of all pages. A request's filters are not enough, because an older node ignores them.
+func (c *Connection) ListKeys(
+	ctx context.Context, request *organisationv1.ListAPIKeysRequest, isWanted func(*organisationv1.APIKey) bool,
+) ([]*organisationv1.APIKey, error) {
+	all, err := Collect(ctx, All(), organisationv1.NewOrganisationServiceClient(c.Node()).ListAPIKeys, request)
+	return slices.DeleteFunc(all.GetApiKeys(), func(key *organisationv1.APIKey) bool { return !isWanted(key) }), err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/server/lookalike"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -64,8 +65,7 @@ func (c *Connection) similarName(ctx context.Context, node grpc.ClientConnInterf
 			return DidYouMean(meant)
 		}
 	}
-	client := accessv1.NewAccessServiceClient(node)
-	known, isCut := c.namesLike(ctx, client, kind, name)
+	known, isCut := c.namesLike(ctx, node, kind, name, !hasScopes || on != "")
 	if i := slices.IndexFunc(known, func(other string) bool { return lookalike.Are(other, name) }); i >= 0 {
 		return fmt.Sprintf("did you mean %s?", cli.Apart(known[i], name))
 	}
@@ -74,7 +74,7 @@ func (c *Connection) similarName(ctx context.Context, node grpc.ClientConnInterf
 	}
 	isOther := func(other string) bool { return other == name || LocalName(other) != name }
 	if isCut && !slices.ContainsFunc(known, func(other string) bool { return !isOther(other) }) {
-		known, _ = c.namesLike(ctx, client, kind, name+"@/")
+		known, _ = c.namesLike(ctx, node, kind, name+"@/", false)
 	}
 	if known = slices.DeleteFunc(known, isOther); len(known) > 0 {
 		return DidYouMean(known)
@@ -83,8 +83,11 @@ func (c *Connection) similarName(ctx context.Context, node grpc.ClientConnInterf
 }
 
 // namesLike returns, with one request, some names of a kind that may look like this one, and whether there were too many. For a scoped
-// name, it reads only its scope.
-func (c *Connection) namesLike(ctx context.Context, client accessv1.AccessServiceClient, kind, name string) (names []string, isCut bool) {
+// name, it reads only its scope. For another, it reads those of the tenants too, unless only shared ones are of use.
+func (c *Connection) namesLike(
+	ctx context.Context, node grpc.ClientConnInterface, kind, name string, onlyShared bool,
+) (names []string, isCut bool) {
+	client, catalogue := accessv1.NewAccessServiceClient(node), permissionsv1.NewPermissionsServiceClient(node)
 	switch scope := ScopeInName(name); {
 	case scope != "" && kind == "ROLE":
 		found, _ := client.ListScopedRoles(ctx, &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: scope, Search: &name})
@@ -92,8 +95,14 @@ func (c *Connection) namesLike(ctx context.Context, client accessv1.AccessServic
 	case scope != "" && kind == "GROUP":
 		found, _ := Collect(ctx, First(MaxPage), client.ListScopedGroups, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope})
 		return cli.Names(found.GetGroups()), false
+	case kind == "PERMISSION":
+		found, _ := catalogue.ListPermissions(ctx, &permissionsv1.ListPermissionsRequest{ProjectName: c.Project, Search: &name})
+		return cli.Names(found.GetPermissions()), false
+	case kind == "ROLE" && onlyShared:
+		found, _ := catalogue.ListRoles(ctx, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Search: &name})
+		return cli.Names(found.GetRoles()), false
 	}
-	found, _ := client.Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
-	names = map[string][]string{"ROLE": found.GetRoles(), "PERMISSION": found.GetPermissions(), "GROUP": found.GetGroups()}[kind]
+	found, _ := client.Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name, LookAlikesOnly: onlyShared})
+	names = map[string][]string{"ROLE": found.GetRoles(), "GROUP": found.GetGroups()}[kind]
 	return names, found.GetMore() && len(names) > 0
 }

@@ -218,9 +218,16 @@ func (r *review) lookAround(use Use) (isNew bool, alike []string) {
 	return err == nil && len(held.GetRoles())+len(held.GetPermissions()) == 0, held.GetLookAlikes()
 }
 
+func (r *review) listPrincipals(
+	ctx context.Context, _ string, page *paginationv1.PaginationRequest,
+) ([]string, *paginationv1.PaginationResponse, error) {
+	answer, err := r.permissions.ListPrincipals(ctx, &permissionsv1.ListPrincipalsRequest{ProjectName: r.c.Project, Pagination: page})
+	return answer.GetPrincipals(), answer.GetPagination(), err
+}
+
 // principals warns about new principals. The list of those with grants settles most. A search has the rest, and the members of groups.
 func (r *review) principals() {
-	listed, _, err := r.list(maxListed, principalsNamed(r.c, r.permissions))
+	listed, _, err := r.list(maxListed, r.listPrincipals)
 	if err != nil {
 		return
 	}
@@ -403,13 +410,14 @@ func (t *tree) lacks(parent, path string) (isNew bool, alike string) {
 	return true, s.looks[look(path)]
 }
 
-func (t *tree) childrenOf(parent, containing string, calls *budget) NameSearch {
+// childrenOf lists all children, or those whose last segment looks like a given one.
+func (t *tree) childrenOf(parent, segment string, calls *budget) NameSearch {
 	return func(ctx context.Context, _ string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
 		if !calls.spend() {
 			return nil, nil, errBudget
 		}
 		answer, err := t.access.ListChildResources(ctx, &accessv1.ListChildResourcesRequest{
-			ProjectName: t.c.Project, ResourceUri: parent, Search: api.Given(containing), Pagination: page,
+			ProjectName: t.c.Project, ResourceUri: parent, Search: api.Given(segment), LookAlikesOnly: true, Pagination: page,
 		})
 		return answer.GetResourceUris(), answer.GetPagination(), err
 	}

@@ -74,10 +74,10 @@ func lookAlikes(ctx context.Context, name, present string, search NameSearch) (a
 	return alike, known
 }
 
-func principalsNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient) NameSearch {
-	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
-		answer, err := client.ListPrincipals(ctx, &permissionsv1.ListPrincipalsRequest{ProjectName: c.Project, Search: api.Given(text), Pagination: page})
-		return answer.GetPrincipals(), answer.GetPagination(), err
+func principalsNamed(c *api.Connection) NameSearch {
+	return func(ctx context.Context, text string, _ *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
+		found, err := c.Access().Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: text, LookAlikesOnly: true})
+		return slices.Concat(found.GetPrincipals(), found.GetGroups()), nil, err
 	}
 }
 
@@ -106,13 +106,13 @@ func principalsIn(c *api.Connection, scope string) NameSearch {
 
 // principalsNear searches the principals that could be taken for that of a grant: those of its tenant, if a scoped name tells which
 // that is, and otherwise all.
-func principalsNear(c *api.Connection, client permissionsv1.PermissionsServiceClient, principal string, roles []string) NameSearch {
+func principalsNear(c *api.Connection, principal string, roles []string) NameSearch {
 	for _, name := range append(slices.Clone(roles), principal) {
 		if scope := api.ScopeInName(name); scope != "" {
 			return principalsIn(c, scope)
 		}
 	}
-	return principalsNamed(c, client)
+	return principalsNamed(c)
 }
 
 // maxWarned is for how many names of a call a command looks for others.
@@ -272,7 +272,7 @@ func WarnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.Per
 		WarnOfGroup(c, cmd, principal, uri)
 	}
 	if HasNoGrants(c, ctx, client, principal) && !isMember(ctx, c, principal) {
-		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNear(c, client, principal, roles))
+		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNear(c, principal, roles))
 	}
 	around, _ := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 		ProjectName: c.Project, UserId: principal, ResourceUri: uri, IncludeLookAlikes: true, Stored: new(true),
@@ -310,10 +310,10 @@ func WarnOfPaths(c *api.Connection, cmd *cobra.Command, uris ...string) {
 }
 
 // SimilarPrincipals returns the principals that look like one without grants. A member of a group is known, and gets none.
-func SimilarPrincipals(ctx context.Context, c *api.Connection, client permissionsv1.PermissionsServiceClient, principal string, roles []string) []string {
+func SimilarPrincipals(ctx context.Context, c *api.Connection, principal string, roles []string) []string {
 	if isMember(ctx, c, principal) {
 		return nil
 	}
-	alike, _ := lookAlikes(ctx, principal, "", principalsNear(c, client, principal, roles))
+	alike, _ := lookAlikes(ctx, principal, "", principalsNear(c, principal, roles))
 	return alike
 }

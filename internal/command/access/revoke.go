@@ -172,7 +172,7 @@ func proposeLookAlikes(
 	if len(all.Assignments) > 0 || who.everyone {
 		return
 	}
-	for _, other := range namecheck.SimilarPrincipals(ctx, c, client, who.principal, r.roles) {
+	for _, other := range namecheck.SimilarPrincipals(ctx, c, who.principal, r.roles) {
 		propose(&subject{principal: other}, string(r.on))
 	}
 }

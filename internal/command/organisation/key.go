@@ -354,7 +354,7 @@ func newKeyInvalidateCommand(c *api.Connection) *cobra.Command {
 // idOfKey returns the id of the only valid key with a name. It is empty if there is none, or if there may be several.
 func idOfKey(ctx context.Context, client organisationv1.OrganisationServiceClient, project, name string) (id string) {
 	answer, err := client.ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{
-		ProjectName: project, Search: &name, Pagination: api.Page(100),
+		ProjectName: project, Name: &name, Search: &name, Pagination: api.Page(100),
 	})
 	if err != nil || answer.GetPagination().GetNextCursor() != "" {
 		return ""
@@ -373,7 +373,7 @@ func idOfKey(ctx context.Context, client organisationv1.OrganisationServiceClien
 
 func keysNamed(c *api.Connection, client organisationv1.OrganisationServiceClient) namecheck.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
-		answer, err := client.ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project, Search: &text, Pagination: page})
+		answer, err := client.ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project, Name: &text, Pagination: page})
 		return cli.Names(answer.GetApiKeys()), answer.GetPagination(), err
 	}
 }

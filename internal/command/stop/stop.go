@@ -230,19 +230,13 @@ func suspectOf(c *api.Connection, cmd *cobra.Command, text string) (s suspect, e
 		c.Project = key.ProjectName
 		return suspect{principal: "key:" + key.Id, keys: []*organisationv1.APIKey{key}}, nil
 	}
-	client := organisationv1.NewOrganisationServiceClient(c.Node())
-	all, err := api.Collect(cmd.Context(), api.All(), client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project})
+	s.keys, err = c.ListKeys(cmd.Context(), &organisationv1.ListAPIKeysRequest{ProjectName: c.Project, ActorId: &text},
+		func(key *organisationv1.APIKey) bool { return key.ActorId == text })
 	if api.IsDenied(err) {
 		s.isUnknown = true
-	} else if err != nil {
-		return s, err
+		return s, nil
 	}
-	for _, key := range all.ApiKeys {
-		if key.ActorId == text {
-			s.keys = append(s.keys, key)
-		}
-	}
-	return s, nil
+	return s, err
 }
 
 // String names a key by both of its names.

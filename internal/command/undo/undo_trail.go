@@ -89,7 +89,7 @@ func (t *trail) add(e *historyv1.Event, project string) {
 // lookUp finds out whether a key is one of a project, and still works.
 func (t *trail) lookUp(ctx context.Context, c *api.Connection, key *tracedKey, project string) {
 	listed, err := organisationv1.NewOrganisationServiceClient(c.Node()).ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{
-		ProjectName: project, Search: &key.name, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
+		ProjectName: project, Search: &key.name, Id: &key.id, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
 	})
 	t.cut, key.works = t.cut || err != nil, key.works && err != nil
 	for _, found := range listed.GetApiKeys() {

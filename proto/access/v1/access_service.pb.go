@@ -3511,8 +3511,8 @@ type SearchRequest struct {
 	// Return only the principals and groups whose whole name is the search string or looks like it.
 	// This does not read all principals of the project. Ignored with tenant or tenants_only.
 	LookAlikesOnly bool `protobuf:"varint,8,opt,name=look_alikes_only,json=lookAlikesOnly,proto3" json:"look_alikes_only,omitempty"`
-	// Return only the named_principals whose display name matches. Ignored with tenant, tenants_only
-	// or look_alikes_only.
+	// Return only the named_principals whose display name matches. This is for hints: it reads at
+	// most a few thousand names. Ignored with tenant, tenants_only or look_alikes_only.
 	NamedPrincipalsOnly bool `protobuf:"varint,9,opt,name=named_principals_only,json=namedPrincipalsOnly,proto3" json:"named_principals_only,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -3764,9 +3764,12 @@ type ListChildResourcesRequest struct {
 	// The consistency level of the first page. Later pages are read at the same revision.
 	Consistency v1.Consistency `protobuf:"varint,5,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
 	// A revision token from an earlier response. The first page is at least as fresh.
-	Token         string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Token string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
+	// With search: return only the children whose whole last segment is that string or looks like it.
+	// This does not read all children.
+	LookAlikesOnly bool `protobuf:"varint,7,opt,name=look_alikes_only,json=lookAlikesOnly,proto3" json:"look_alikes_only,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListChildResourcesRequest) Reset() {
@@ -3839,6 +3842,13 @@ func (x *ListChildResourcesRequest) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *ListChildResourcesRequest) GetLookAlikesOnly() bool {
+	if x != nil {
+		return x.LookAlikesOnly
+	}
+	return false
 }
 
 // ListChildResourcesResponse is a page of resources.
@@ -10924,7 +10934,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0fnamed_resources\x18\n" +
 	" \x03(\v2\x13.access.v1.ResourceR\x0enamedResources\x12D\n" +
 	"\x10named_principals\x18\v \x03(\v2\x19.access.v1.NamedPrincipalR\x0fnamedPrincipalsB\b\n" +
-	"\x06_plain\"\xb4\x02\n" +
+	"\x06_plain\"\xde\x02\n" +
 	"\x19ListChildResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1b\n" +
@@ -10933,7 +10943,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x04 \x01(\v2 .pagination.v1.PaginationRequestH\x01R\n" +
 	"pagination\x88\x01\x01\x12=\n" +
 	"\vconsistency\x18\x05 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\x06 \x01(\tR\x05tokenB\t\n" +
+	"\x05token\x18\x06 \x01(\tR\x05token\x12(\n" +
+	"\x10look_alikes_only\x18\a \x01(\bR\x0elookAlikesOnlyB\t\n" +
 	"\a_searchB\r\n" +
 	"\v_pagination\"\xae\x01\n" +
 	"\x1aListChildResourcesResponse\x12#\n" +

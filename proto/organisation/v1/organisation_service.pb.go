@@ -3279,6 +3279,13 @@ type ListAPIKeysRequest struct {
 	// Return only names that contain this string. Matching is case-insensitive and treats look-alike
 	// characters as equal.
 	Search *string `protobuf:"bytes,4,opt,name=search,proto3,oneof" json:"search,omitempty"`
+	// Return only the key with this ID.
+	Id *string `protobuf:"bytes,100,opt,name=id,proto3,oneof" json:"id,omitempty"`
+	// Return only the keys whose whole name is this string or looks like it. Unlike search, this does
+	// not read all keys of the project.
+	Name *string `protobuf:"bytes,101,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	// Return only the keys that are bound to this actor.
+	ActorId *string `protobuf:"bytes,102,opt,name=actor_id,json=actorId,proto3,oneof" json:"actor_id,omitempty"`
 	// The consistency level of the read.
 	Consistency Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -3341,6 +3348,27 @@ func (x *ListAPIKeysRequest) GetPagination() *v1.PaginationRequest {
 func (x *ListAPIKeysRequest) GetSearch() string {
 	if x != nil && x.Search != nil {
 		return *x.Search
+	}
+	return ""
+}
+
+func (x *ListAPIKeysRequest) GetId() string {
+	if x != nil && x.Id != nil {
+		return *x.Id
+	}
+	return ""
+}
+
+func (x *ListAPIKeysRequest) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *ListAPIKeysRequest) GetActorId() string {
+	if x != nil && x.ActorId != nil {
+		return *x.ActorId
 	}
 	return ""
 }
@@ -4532,18 +4560,24 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"onBehalfOf\"a\n" +
 	"\x17CreateBackupKeyResponse\x120\n" +
 	"\aapi_key\x18\x01 \x01(\v2\x17.organisation.v1.APIKeyR\x06apiKey\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xb4\x02\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\x9f\x03\n" +
 	"\x12ListAPIKeysRequest\x12'\n" +
 	"\x0forganisation_id\x18\x01 \x01(\tR\x0eorganisationId\x12!\n" +
 	"\fproject_name\x18\x02 \x01(\tR\vprojectName\x12E\n" +
 	"\n" +
 	"pagination\x18\x03 \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x1b\n" +
-	"\x06search\x18\x04 \x01(\tH\x01R\x06search\x88\x01\x01\x12>\n" +
+	"\x06search\x18\x04 \x01(\tH\x01R\x06search\x88\x01\x01\x12\x13\n" +
+	"\x02id\x18d \x01(\tH\x02R\x02id\x88\x01\x01\x12\x17\n" +
+	"\x04name\x18e \x01(\tH\x03R\x04name\x88\x01\x01\x12\x1e\n" +
+	"\bactor_id\x18f \x01(\tH\x04R\aactorId\x88\x01\x01\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_search\"\xa2\x01\n" +
+	"\a_searchB\x05\n" +
+	"\x03_idB\a\n" +
+	"\x05_nameB\v\n" +
+	"\t_actor_id\"\xa2\x01\n" +
 	"\x13ListAPIKeysResponse\x122\n" +
 	"\bapi_keys\x18\x01 \x03(\v2\x17.organisation.v1.APIKeyR\aapiKeys\x12A\n" +
 	"\n" +

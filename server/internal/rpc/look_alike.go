@@ -14,6 +14,12 @@ const (
 	maxLookAlikes  = 10
 )
 
+// alikeSteps is the cost of finding the next name in an index, and comparing its beginning.
+const alikeSteps = 24
+
+// SpendOnAlike pays for a name that lookalike.Sorted.Alike has read.
+func (w *Work) SpendOnAlike(name string) bool { return w.Spend(alikeSteps + len(name)/16) }
+
 // LookAlikes returns the URIs that can be taken for the beginning of the given one, from
 // the first segment on at which nobody holds anything. It names none that the caller may
 // not ask about.
@@ -24,11 +30,9 @@ func LookAlikes(v convert.View, w *Work, c *Call, uri string) (found []string) {
 			parent += "/" + segment
 			continue
 		}
-		for child := range v.Project.Children(parent, "") {
-			if w.Used() >= lookAlikeSteps || len(found) == maxLookAlikes {
-				break
-			}
-			if lookalike.Are(child[len(parent)+1:], segment) && c.MayAskAbout(v.Project.Name, child) {
+		goesOn := func(string) bool { return w.Used() < lookAlikeSteps }
+		for _, child := range lookalike.Sorted(v.Project.Resources).AlikeChildren(parent, segment, goesOn) {
+			if len(found) < maxLookAlikes && c.MayAskAbout(v.Project.Name, child) {
 				found = append(found, child)
 			}
 		}

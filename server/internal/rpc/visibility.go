@@ -26,8 +26,8 @@ func (c *Call) SeesNothing() error {
 // HeldBy returns the permissions and roles that a principal has where the caller may see that.
 func (c *Call) HeldBy(w *Work, viewer *events.Viewer, f *events.Filter) map[fsm.ID]bool {
 	all := map[fsm.ID]bool{}
-	for p := range c.Caller.Organisation.Projects("") {
-		if !w.Spend(ReadEntrySteps) || f.Project != "" && f.Project != p.Name || !viewer.SeesGrants(p) {
+	for p := range c.Caller.Organisation.SelectProjects(f.Project) {
+		if !w.Spend(ReadEntrySteps) || !viewer.SeesGrants(p) {
 			continue
 		}
 		for _, principal := range f.Principals {

@@ -348,13 +348,28 @@ func (s *Service) ListChildResources(ctx context.Context, req *accessv1.ListChil
 	if err != nil {
 		return nil, err
 	}
-	uris, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, rpc.ListingOf(v, "child resources", uri+"\n"+req.GetSearch()), req, func(v convert.View) (rpc.Source[string], error) {
+	list := rpc.ListingOf(v, "child resources", uri+"\n"+req.GetSearch())
+	isAlikeOnly := req.LookAlikesOnly && req.GetSearch() != ""
+	if isAlikeOnly {
+		list.Call = "child resources that look alike"
+	}
+	uris, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[string], error) {
+		if isAlikeOnly {
+			return childrenAlike(v.Project, uri, req.GetSearch()), nil
+		}
 		match := lookalike.Containing(req.GetSearch())
 		return rpc.Names(func(place string) iter.Seq[string] { return v.Project.Children(uri, place) }, func(child string) bool {
 			return match(child[strings.LastIndexByte(child, '/')+1:]) && v.Project.IsGranted(child)
 		}), nil
 	})
 	return &accessv1.ListChildResourcesResponse{ResourceUris: uris, Pagination: next, Token: token}, err
+}
+
+func childrenAlike(p *fsm.Project, parent, segment string) rpc.Source[string] {
+	return rpc.Names(func(after string) iter.Seq[string] {
+		all := lookalike.Sorted(p.Resources).AlikeChildren(parent, segment, func(string) bool { return true }) // Resources is metered
+		return slices.Values(slices.DeleteFunc(all, func(child string) bool { return child <= after }))
+	}, p.IsGranted)
 }
 
 type checkedPermission struct {

@@ -37,12 +37,15 @@ func namedAmong(p *fsm.Project, principals []string) (named []*accessv1.NamedPri
 	return named
 }
 
+// hintSteps is how far a hint looks for display names. Every denied check of an unknown user in the CLI pays for that.
+const hintSteps = 1 << 14
+
 // findNamedPrincipals returns the principals whose display name matches, and then those of some others that have one.
-func (f *finder) findNamedPrincipals(p *fsm.Project, others []string) (found []*accessv1.NamedPrincipal) {
+func (f *finder) findNamedPrincipals(p *fsm.Project, others []string, steps int) (found []*accessv1.NamedPrincipal) {
 	before := f.Used()
 	for named := range p.NamedPrincipals("") {
 		isFound := f.match(named.Name) && !slices.Contains(others, named.Principal)
-		if !f.mayGoOn(before, displayNameSteps) || isFound && len(found) == MaxFound {
+		if !f.mayGoOn(before, steps) || isFound && len(found) == MaxFound {
 			f.more = true
 			break
 		}

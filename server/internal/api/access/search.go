@@ -45,7 +45,7 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 		f.findLookAlikes(v, req.Search, resp)
 	case req.NamedPrincipalsOnly:
 		if w.Call.MaySee("principal.list") {
-			resp.NamedPrincipals = f.findNamedPrincipals(v.Project, nil)
+			resp.NamedPrincipals = f.findNamedPrincipals(v.Project, nil, hintSteps)
 		}
 	default:
 		f.findInProject(v, req, resp)
@@ -67,7 +67,7 @@ func (f *finder) findInProject(v convert.View, req *accessv1.SearchRequest, resp
 	if c.MaySee("principal.list") {
 		resp.Principals = f.findPrincipals(func(all lookalike.Sorted) []string { return f.find(req.Search, all, isPerson) }, v.Project)
 		if req.Search[0] != '/' {
-			resp.NamedPrincipals = f.findNamedPrincipals(v.Project, resp.Principals)
+			resp.NamedPrincipals = f.findNamedPrincipals(v.Project, resp.Principals, displayNameSteps)
 		}
 		all, byScope := namesOf(v.Project.Groups, convert.GroupName), namesOf(v.Project.GroupsByScopePrefix, convert.GroupName)
 		resp.Groups = f.findScoped(fsm.GroupPrefix+req.Search, all, byScope)

@@ -8,11 +8,9 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/lookalike"
 )
-
-// alikeSteps is the cost of finding the next name in an index, and comparing its beginning.
-const alikeSteps = 24
 
 // findLookAlikes finds the principals and groups that have a name, or one that looks like it.
 func (f *finder) findLookAlikes(v convert.View, name string, resp *accessv1.SearchResponse) {
@@ -23,10 +21,14 @@ func (f *finder) findLookAlikes(v convert.View, name string, resp *accessv1.Sear
 		return
 	}
 	resp.Principals = f.findPrincipals(func(all lookalike.Sorted) []string {
-		alike := all.Alike(name, func(read string) bool { return f.Spend(alikeSteps + len(read)/16) })
+		alike := all.Alike(name, f.SpendOnAlike)
 		return f.find("", func(string) iter.Seq[string] { return alike }, isPerson)
 	}, p)
-	if fsm.IsGroup(strings.TrimSpace(lookalike.Fold(name))) {
+	switch folded := strings.TrimSpace(lookalike.Fold(name)); {
+	case !fsm.IsGroup(folded):
+	case !strings.Contains(folded, "@"): // so it looks like no tenant's group
+		resp.Groups = f.findIn([]string{""}, keepAll, func(string) iter.Seq[string] { return rpc.Map(p.GroupsIn("", ""), convert.GroupName) })
+	default:
 		f.path, _ = pathInScope(p, name)
 		resp.Groups = f.findScoped(name, namesOf(p.Groups, convert.GroupName), namesOf(p.GroupsByScopePrefix, convert.GroupName))
 	}

@@ -44,7 +44,7 @@ func principalsSpeltLike(w *rpc.Work, p *fsm.Project, name string) iter.Seq[stri
 			}
 		}
 		if len(found) == maxCompared {
-			found = slices.AppendSeq(found, all.Alike(name, func(read string) bool { return w.Spend(alikeSteps + len(read)/16) }))
+			found = slices.AppendSeq(found, all.Alike(name, w.SpendOnAlike))
 			for other := range lookalike.EarlyTypos(name) {
 				if w.Spend(2) && p.HasGrants(other) {
 					found = append(found, other)

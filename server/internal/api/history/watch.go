@@ -67,22 +67,28 @@ const agentPrefix = "agent:"
 // mayAct returns what tells the known actors: agents, and whoever the caller's key or another that it may list is bound to. Any
 // principal can be named as an actor, but to count them all would leave no filter. An empty project stands for all.
 func mayAct(c *rpc.Call, w *rpc.Work, project string) func(principal string) bool {
-	bound := sync.OnceValue(func() map[string]bool {
-		actors := map[string]bool{c.Caller.Actor(): true}
-		for p := range c.Caller.Organisation.Projects("") {
-			if project != "" && p.Name != project || !w.Spend(rpc.ReadEntrySteps) || !c.MaySee("apiKeys.list", "project", p.Name) {
-				continue
-			}
-			for key := range p.Keys("") {
-				if !w.Spend(1) {
-					break
-				}
-				actors[key.Actor] = true
+	listable := sync.OnceValue(func() (all []*fsm.Project) {
+		for p := range c.Caller.Organisation.SelectProjects(project) {
+			if w.Spend(rpc.ReadEntrySteps) && c.MaySee("apiKeys.list", "project", p.Name) {
+				all = append(all, p)
 			}
 		}
-		return actors
+		return all
 	})
-	return func(principal string) bool { return strings.HasPrefix(principal, agentPrefix) || bound()[principal] }
+	isBound := func(principal string) bool {
+		for _, p := range listable() {
+			if !w.Spend(1) {
+				break
+			}
+			for range p.KeysBoundTo(principal, "") {
+				return true
+			}
+		}
+		return false
+	}
+	return func(principal string) bool {
+		return strings.HasPrefix(principal, agentPrefix) || principal == c.Caller.Actor() || isBound(principal)
+	}
 }
 
 // WatchEvents sends events as they happen.

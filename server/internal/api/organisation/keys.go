@@ -116,11 +116,14 @@ func replayCreateBackupKey(c *rpc.Call, _ *organisationv1.CreateBackupKeyRequest
 // too.
 func (s *Service) ListAPIKeys(ctx context.Context, req *organisationv1.ListAPIKeysRequest) (*organisationv1.ListAPIKeysResponse, error) {
 	c, v, w := rpc.Reading(ctx)
-	match := w.Search(req.GetSearch())
+	filter, err := keyFilterOf(w, v, req)
+	if err != nil {
+		return nil, err
+	}
 	taken, next, err := rpc.Page(w, rpc.ListingOf(v, "keys", req.GetSearch()), req.Pagination, rpc.Source[*fsm.Key]{
-		After: v.Project.Keys,
-		Place: func(k *fsm.Key) string { return fsm.KeyPlace(k.Name, k.ID) },
-		Keep:  func(k *fsm.Key) bool { return match(k.Name) },
+		After: filter.candidates,
+		Place: placeOfKey,
+		Keep:  filter.matches,
 		Weigh: func(k *fsm.Key) int { return convert.FieldBytes + len(k.Name) },
 	})
 	resp := &organisationv1.ListAPIKeysResponse{Pagination: next, Token: s.TokenOf(v.State)}
