@@ -150,6 +150,17 @@ def test_a_baked_query_cannot_keep_a_condition(db, condition):
             query(db).all()
 
 
+def test_an_event_can_add_criteria_to_a_baked_query(db):
+    @sa.event.listens_for(db, "do_orm_execute")
+    def add_criteria(state):
+        state.statement = state.statement.options(orm.with_loader_criteria(Note, new_condition()))
+
+    query = baked.bakery()(lambda session: session.query(Note))
+    for id in (1, 2, 3):
+        current_id.set(id)
+        assert [note.id for note in query(db).all()] == [id]
+
+
 @pytest.mark.parametrize("lazy", ["select", "selectin", "joined"])
 @pytest.mark.parametrize("is_stored", [False, True])
 def test_a_relationship_cannot_keep_a_condition(sqlite, lazy, is_stored):

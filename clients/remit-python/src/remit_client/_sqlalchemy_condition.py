@@ -22,7 +22,7 @@ from sqlalchemy.types import NULLTYPE, TypeEngine
 
 from ._list_filter import FilterColumn, FilterNode
 from ._sql import Storage, render
-from ._sqlalchemy_lambdas import is_being_kept, is_kept_by_lambda, kept_condition
+from ._sqlalchemy_lambdas import is_being_kept, is_kept_by_baked_query, is_kept_by_lambda, kept_condition
 from ._where import Where
 
 _MARK = re.compile(r"\{(c?)(\d+)\}")
@@ -148,7 +148,7 @@ def _places(kind: TypeEngine[Any]) -> int | None:
 
 @compiles(Condition)
 def _compile(element: Condition, compiler: SQLCompiler, **options: Any) -> str:
-    if is_being_kept() or is_kept_by_lambda(element.remit_identity):
+    if is_kept_by_lambda(element.remit_identity) or is_kept_by_baked_query(element.remit_identity):
         raise kept_condition()
     rendering = _Rendering(element, compiler.dialect)
     parameters = rendering.parameters

@@ -1,6 +1,7 @@
 """Finds conditions in SQLAlchemy's lambdas. It runs a lambda once, and would give every user the first one's rows."""
 
 import sys
+from collections.abc import Iterable
 from functools import lru_cache
 from types import FrameType
 from typing import Any
@@ -14,7 +15,6 @@ _KEEPERS = {
     "_resolve_with_args": "sqlalchemy.sql.lambdas",
     "_bake": "sqlalchemy.ext.baked",
     "_retrieve_baked_query": "sqlalchemy.ext.baked",
-    "_iter": "sqlalchemy.ext.baked",
     "do_init": "sqlalchemy.orm.relationships",
 }
 
@@ -42,12 +42,27 @@ def is_kept_by_lambda(identity: object) -> bool:
     """Return whether a lambda has returned a condition that existed already, as one from a context variable does."""
     cache = getattr(lambdas, "_closure_per_cache_key", None)
     entries = list(getattr(cache, "_data", {}).values())  # the cache's own values() fails if a thread adds one
-    return any(identity in _identities_in(entry[1]) for entry in entries)
+    return any(identity in _identities_of_lambda(entry[1]) for entry in entries)
+
+
+def is_kept_by_baked_query(identity: object) -> bool:
+    """Return whether a running baked query has a condition that existed already. An event can add one safely."""
+    frame: FrameType | None = sys._getframe()
+    while frame:
+        is_baked = frame.f_code.co_name == "_iter" and frame.f_globals.get("__name__") == "sqlalchemy.ext.baked"
+        if is_baked and identity in _identities_in([frame.f_locals.get("statement")]):
+            return True
+        frame = frame.f_back
+    return False
 
 
 @lru_cache(maxsize=2048)  # SQLAlchemy keeps up to 1,500
-def _identities_in(record: Any) -> set[object]:
-    pending = list(record.expected_expr) if record.is_sequence else [record.expected_expr]
+def _identities_of_lambda(record: Any) -> set[object]:
+    return _identities_in(record.expected_expr if record.is_sequence else [record.expected_expr])
+
+
+def _identities_in(roots: Iterable[object]) -> set[object]:
+    pending = list(roots)
     identities: set[object] = set()
     while pending:
         root = pending.pop()
