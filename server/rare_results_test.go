@@ -107,7 +107,9 @@ func TestHintsForAnUnknownUserCostLittle(t *testing.T) {
 
 	api.log.put(t, &fsm.PutGroup{Scope: api.scope(), Name: "group:team"})
 	api.log.put(t, &fsm.AddMembers{Scope: api.scope(), Group: "group:team", Members: []string{"Ada", "adam"}})
+	api.grant("group:design", "/ws/1", []string{"read"}, nil)
 	for typed, want := range map[string][]string{
+		"group:Design":         {"group:design"},
 		strings.ToUpper(meant): {meant}, meant: {meant}, numberedUser(-1): nil, "ADA": {"ada", "Ada"}, "Group:Team": {"group:team"}, "team": nil,
 	} {
 		req := &accessv1.SearchRequest{ProjectName: project, Search: typed, LookAlikesOnly: true}

@@ -29,8 +29,8 @@ type Filter struct {
 	Ancestors map[fsm.ID][]string
 	// Required has the permissions that Permission requires, directly or through others. What happens to them concerns it.
 	Required map[fsm.ID]bool
-	// MayAct, if set, reports whether a principal may act for the Principals. Then its grants change answers about them, too.
-	MayAct func(principal string) bool
+	// MayAct, if set, reports whether a principal may act for the Principals in a project. Then its grants change answers about them, too.
+	MayAct func(project fsm.ID, principal string) bool
 	// Organisation is the caller's. It tells which projects use scopes, and Query needs it.
 	Organisation *fsm.Organisation
 	// MaxChanges is how many changes of an entry the caller wants. The others are only counted.
@@ -110,7 +110,7 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 	case c.Type == fsm.TypeLink:
 		return (len(f.Principals) == 0 || f.Following) && (f.Resource == "" || f.concernsResource(c) || index.Covers(f.Resource, c.Parent))
 	case c.Type == fsm.TypeResourceStop:
-		return f.concernsStopped(c.Grant.Principal) && (f.Resource == "" || f.concernsResource(c))
+		return f.concernsStopped(c.Project, c.Grant.Principal) && (f.Resource == "" || f.concernsResource(c))
 	case !grant && f.Following:
 		return !f.isElsewhere(c)
 	case !grant && f.Held[c.ID] && c.Action != fsm.Created:
@@ -120,13 +120,14 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 		return principal != "" && slices.Contains(f.Principals, principal) || f.Following && fsm.IsGroup(principal)
 	}
 	return (len(f.Principals) == 0 || isAsked(c.Grant.Principal) || isAsked(c.Name) && recordTypes[c.Type].namesGroup ||
-		grant && f.MayAct != nil && f.MayAct(c.Grant.Principal)) &&
+		grant && f.MayAct != nil && f.MayAct(c.Project, c.Grant.Principal)) &&
 		(f.Resource == "" || f.concernsResource(c))
 }
 
 // concernsStopped reports whether a stop of a principal, or of everyone, applies to the filter's principals or to those who act for them.
-func (f *Filter) concernsStopped(principal string) bool {
-	return len(f.Principals) == 0 || principal == fsm.Everyone || slices.Contains(f.Principals, principal) || f.MayAct != nil && f.MayAct(principal)
+func (f *Filter) concernsStopped(project fsm.ID, principal string) bool {
+	return len(f.Principals) == 0 || principal == fsm.Everyone || slices.Contains(f.Principals, principal) ||
+		f.MayAct != nil && f.MayAct(project, principal)
 }
 
 // concernsResource reports whether a change applies to the resource or below it, or is scoped there.

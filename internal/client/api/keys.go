@@ -40,9 +40,10 @@ func (c *Connection) FindKey(cmd *cobra.Command, name string) (*organisationv1.A
 
 // keysMeant returns the key that has a text as its ID, or else the valid keys that have it as their name.
 func (c *Connection) keysMeant(ctx context.Context, project, text string) ([]*organisationv1.APIKey, error) {
-	if _, isID := fsm.ParseID(text); isID {
-		found, err := c.ListKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: project, Id: &text},
-			func(key *organisationv1.APIKey) bool { return strings.EqualFold(key.Id, text) })
+	id := strings.ToLower(text)
+	if _, isID := fsm.ParseID(id); isID {
+		found, err := c.ListKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: project, Id: &id},
+			func(key *organisationv1.APIKey) bool { return key.Id == id })
 		if err != nil || len(found) > 0 {
 			return found, err
 		}

@@ -373,7 +373,8 @@ func idOfKey(ctx context.Context, client organisationv1.OrganisationServiceClien
 
 func keysNamed(c *api.Connection, client organisationv1.OrganisationServiceClient) namecheck.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
-		answer, err := client.ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project, Name: &text, Pagination: page})
+		request := &organisationv1.ListAPIKeysRequest{ProjectName: c.Project, Name: &text, Search: &text, Pagination: page}
+		answer, err := client.ListAPIKeys(ctx, request)
 		return cli.Names(answer.GetApiKeys()), answer.GetPagination(), err
 	}
 }

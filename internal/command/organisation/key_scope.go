@@ -106,7 +106,8 @@ func warnIfUnconfined(cmd *cobra.Command, client organisationv1.OrganisationServ
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	all, err := api.Collect(ctx, api.All(), client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{
-		ProjectName: key.GetProjectName(), Id: new(key.GetId()), Consistency: organisationv1.Consistency_AT_LEAST_AS_FRESH, Token: token,
+		ProjectName: key.GetProjectName(), Id: new(key.GetId()), Search: new(key.GetName()), // older nodes filter only by the search
+		Consistency: organisationv1.Consistency_AT_LEAST_AS_FRESH, Token: token,
 	})
 	if err != nil {
 		return

@@ -80,3 +80,15 @@ To undo: remit undo --by ID --since TIME --project production
 		}
 	}
 }
+
+func TestStopFindsAKeyByIDOrName(t *testing.T) {
+	t.Parallel()
+	clitest.StartNode(t)
+	const tenant = "6f1f4b0e-58a1-4c55-9d0b-1d1f0a6b7c2e" // a name that could be an ID
+	id, _ := clitest.CreateKey(t, "key create "+tenant)
+	clitest.Stage(t, "key create "+strings.ToUpper(tenant))
+	for _, text := range []string{id, strings.ToUpper(id), tenant} {
+		clitest.Mentions(t, 0, "stopped key "+tenant+" ("+id+")", "stop key:"+text+" --yes")
+		clitest.Stage(t, "start key:"+text)
+	}
+}

@@ -24,14 +24,25 @@ func (f *finder) findLookAlikes(v convert.View, name string, resp *accessv1.Sear
 		alike := all.Alike(name, f.SpendOnAlike)
 		return f.find("", func(string) iter.Seq[string] { return alike }, isPerson)
 	}, p)
-	switch folded := strings.TrimSpace(lookalike.Fold(name)); {
-	case !fsm.IsGroup(folded):
-	case !strings.Contains(folded, "@"): // so it looks like no tenant's group
-		resp.Groups = f.findIn([]string{""}, keepAll, func(string) iter.Seq[string] { return rpc.Map(p.GroupsIn("", ""), convert.GroupName) })
-	default:
-		f.path, _ = pathInScope(p, name)
-		resp.Groups = f.findScoped(name, namesOf(p.Groups, convert.GroupName), namesOf(p.GroupsByScopePrefix, convert.GroupName))
+	if fsm.IsGroup(strings.TrimSpace(lookalike.Fold(name))) {
+		resp.Groups = f.findGroupsAlike(p, name)
 	}
+}
+
+// findGroupsAlike includes the groups that only have grants, such as those that tokens name.
+func (f *finder) findGroupsAlike(p *fsm.Project, name string) (found []string) {
+	if strings.Contains(lookalike.Fold(name), "@") {
+		f.path, _ = pathInScope(p, name)
+		found = f.findScoped(name, namesOf(p.Groups, convert.GroupName), namesOf(p.GroupsByScopePrefix, convert.GroupName))
+	} else { // it looks like no tenant's group
+		found = f.find("", func(string) iter.Seq[string] { return rpc.Map(p.GroupsIn("", ""), convert.GroupName) }, keepAll)
+	}
+	for holder := range lookalike.Sorted(p.Principals).Alike(name, f.SpendOnAlike) {
+		if len(found) < MaxFound && fsm.IsGroup(holder) && holder != fsm.Everyone && !slices.Contains(found, holder) {
+			found = append(found, holder)
+		}
+	}
+	return found
 }
 
 func isPerson(name string) bool { return !fsm.IsGroup(name) }

@@ -3,7 +3,6 @@ package history
 import (
 	"context"
 	"strings"
-	"sync"
 
 	"google.golang.org/grpc"
 
@@ -35,7 +34,7 @@ func (s *Service) watch(ctx context.Context, c *rpc.Call, r watchRequest) (*watc
 	var ancestors events.WatchedAncestors
 	f := &watcher[*historyv1.Event]{history: s, call: c, search: func(c *rpc.Call, w *rpc.Work) (eventSearch, error) {
 		viewer, filter := c.Viewer(), *asked // a copy, since the original lasts, and must not keep a state
-		filter.MayAct, filter.Organisation = mayAct(c, w, filter.Project), c.Caller.Organisation
+		filter.MayAct, filter.Organisation = mayAct(c), c.Caller.Organisation
 		filter.FindRequired(w.Budget)
 		if ancestors.Widen(&filter, viewer, c.State, w.Budget); w.Err() != nil {
 			return eventSearch{}, w.Err()
@@ -64,30 +63,21 @@ func withToken(event *historyv1.Event, stored fsm.StoredEntry, state *fsm.State)
 // agentPrefix begins the names of principals that exist to act for others.
 const agentPrefix = "agent:"
 
-// mayAct returns what tells the known actors: agents, and whoever the caller's key or another that it may list is bound to. Any
-// principal can be named as an actor, but to count them all would leave no filter. An empty project stands for all.
-func mayAct(c *rpc.Call, w *rpc.Work, project string) func(principal string) bool {
-	listable := sync.OnceValue(func() (all []*fsm.Project) {
-		for p := range c.Caller.Organisation.SelectProjects(project) {
-			if w.Spend(rpc.ReadEntrySteps) && c.MaySee("apiKeys.list", "project", p.Name) {
-				all = append(all, p)
-			}
+// mayAct returns what tells the known actors of a project: agents, and whoever the caller's key or another that it may list is bound to.
+// Any principal can be named as an actor, but to count them all would leave no filter.
+func mayAct(c *rpc.Call) func(project fsm.ID, principal string) bool {
+	return func(project fsm.ID, principal string) bool {
+		if strings.HasPrefix(principal, agentPrefix) || principal == c.Caller.Actor() {
+			return true
 		}
-		return all
-	})
-	isBound := func(principal string) bool {
-		for _, p := range listable() {
-			if !w.Spend(1) {
-				break
-			}
-			for range p.KeysBoundTo(principal, "") {
-				return true
-			}
+		p, exists := c.Caller.Organisation.ProjectByID(project)
+		if !exists {
+			return false
+		}
+		for range p.KeysBoundTo(principal, "") {
+			return c.MaySee("apiKeys.list", "project", p.Name)
 		}
 		return false
-	}
-	return func(principal string) bool {
-		return strings.HasPrefix(principal, agentPrefix) || principal == c.Caller.Actor() || isBound(principal)
 	}
 }
 
