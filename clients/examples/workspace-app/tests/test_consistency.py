@@ -12,6 +12,7 @@ import pytest
 import uvicorn
 from cluster import Cluster
 from remit_client import Authorizer, Remit
+from remit_client._freshness import ReadPoint
 from support import id_of, using
 
 from demo import services
@@ -133,7 +134,7 @@ def test_no_outsider_after_the_acknowledgement(system, anna, visit, workspace, p
         with served_by(system, follower, timeout=0.15):
             assert ben_gets() == unavailable
         # The control: the follower really lags, and without the token it still allows.
-        with served_by(system, follower), patch.object(Authorizer, "_cover", return_value=None):
+        with served_by(system, follower), patch.object(Authorizer, "_cover", return_value=ReadPoint()):
             assert ben_gets() == allowed
 
     with served_by(system, follower):
