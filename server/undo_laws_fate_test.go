@@ -83,8 +83,8 @@ func (o *lawOracle) fate(record, i int, cancelled lawSteps) lawFate {
 	isUndo := s.reverted != nil && !o.selected.has(i)
 	if isUndo {
 		cancelled |= s.reverted[record]
-	} else {
-		cancelled = 0 // an undo cancels out only with the latest changes
+	} else if before != after || o.isFollowed(i) {
+		cancelled = 0 // an undo cancels out only with the latest changes, and a no-op that it has passed is none
 	}
 	f := o.fate(record, i-1, cancelled)
 	switch {

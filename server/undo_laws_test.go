@@ -204,6 +204,26 @@ func TestUndoLawsOfRareHistories(t *testing.T) {
 		t.Errorf("the undo beside a deleted role wrote nothing, or broke a law: %v", w.violations)
 	}
 
+	// The first undo leaves the changes before a no-op that stands, so a repeated one must not look for them behind it.
+	w, h = play("groups", lawPutGroup("new"))
+	h = w.run(w.check(h, 0b1), new(lawPutGroup("old")))
+	if w.check(w.run(h, new(lawDeleteGroup())), 0b1011) == nil {
+		t.Errorf("the undo around a no-op wrote nothing, or broke a law: %v", w.violations)
+	}
+
+	// A no-op stands again, after an undo has passed it.
+	w, h = play("groups", lawDeleteGroup(), lawDeleteGroup())
+	w.check(w.check(w.check(h, 0b10), 0b1), 0b101)
+	if len(w.violations) > 0 {
+		t.Errorf("the redo of a no-op broke a law: %v", w.violations)
+	}
+
+	// A move conflicts with a link that the same undo restores. It still does when the undo is repeated.
+	w, h = play("links", lawUnlink("/d", "/a"), lawMove("/a", "/b"), lawLink("/d", "/b"))
+	if w.check(w.check(h, 0b110), 0b1001) == nil {
+		t.Errorf("the undo beside the redo of a move wrote nothing, or broke a law: %v", w.violations)
+	}
+
 	// Only the dry run finds that a narrower role cannot return, after it has tried another role that depends on that.
 	w, h = play("renames", lawGrantRole("r", "/a"), lawRenameRole("r", "t"), lawRenameRole("s", "r"), lawDeleteRole("r"))
 	if w.check(h, 0b1011) == nil {

@@ -63,7 +63,12 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	}
 	for _, e := range slices.Backward(related) {
 		for _, revision := range e.Undoes {
-			if undone := p.entries[revision]; undone != nil && e.stands() && p.isOfProject(e) {
+			undone := p.entries[revision]
+			if undone == nil {
+				continue
+			}
+			undone.firstUndo = e.Revision
+			if e.stands() && p.isOfProject(e) {
 				_, partly := slices.BinarySearch(e.UndoesPartly, revision)
 				undone.isUndone, undone.isReverted = undone.isUndone || !partly && !e.isReverted, true
 				undone.isVoid = undone.isUndone && e.UndoesIn == fsm.ID{} && !undone.isUndo()

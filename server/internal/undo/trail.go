@@ -124,7 +124,7 @@ func (p *Plan) rewind(head *version, undo *entry) *version {
 			head, v = v.prev, v.prev
 		} else if v.restores() {
 			v = v.other
-		} else if v.found != nil && v.Revision > undo.Undoes[0] {
+		} else if v.mayBePassedBy(undo) {
 			// A no-op can stand again after an undo has passed it. It must not hide what that undo has reverted.
 			kept := *v
 			kept.prev = p.rewind(v.prev, undo)
@@ -137,6 +137,14 @@ func (p *Plan) rewind(head *version, undo *entry) *version {
 		}
 	}
 	return head
+}
+
+// mayBePassedBy reports whether a version is a no-op that an undo may have reverted changes behind, because it was undone at the time.
+// That excludes the move beside a link: what the undo restored there is a later change for that move.
+func (v *version) mayBePassedBy(undo *entry) bool {
+	isNoOp := v.found != nil && v.removal != movedSince
+	wasUndone := v.firstUndo != 0 && v.firstUndo <= undo.Revision
+	return isNoOp && wasUndone && v.Revision > undo.Undoes[0]
 }
 
 func (v *version) createsGroup() bool {

@@ -74,6 +74,7 @@ type entry struct {
 	isEvent, isEmpty bool
 	isUndone         bool   // completely, by an undo that stands
 	isReverted       bool   // at least in part
+	firstUndo        uint64 // the revision of the first undo that lists it, whether or not that stands
 	isVoid           bool   // it was undone below level 24, where the undo has no versions of the records that it left as they were
 	moves            []Move // that a selected entry made
 	isTaken          bool   // it has a change that is in effect
