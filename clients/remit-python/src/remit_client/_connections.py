@@ -71,6 +71,8 @@ def _configured_isolation(db: Any) -> str:
 def _as_read_committed(connection: Any, query: Query) -> str:
     """Ask on a connection from SQLAlchemy's pool. It commits, as a rollback drops psycopg's prepared statements."""
     with _unprepared(connection.connection.driver_connection):
+        if getattr(connection.connection.dbapi_connection, "autocommit", False):
+            return _from_autocommit(connection, query)
         if _suits_autocommit(connection) and (result := _at_level("AUTOCOMMIT", connection, query)):
             return result
         return _at_level("READ COMMITTED", connection, query)
@@ -79,6 +81,19 @@ def _as_read_committed(connection: Any, query: Query) -> str:
 def _at_level(level: str, connection: Any, query: Query) -> str:
     with connection.execution_options(isolation_level=level).begin():  # until the pool gets the connection back
         return _value(connection, query)
+
+
+def _from_autocommit(connection: Any, query: Query) -> str:
+    """Set no level: SQLAlchemy 2.0.0 would not return to autocommit, and the application would lose its writes."""
+    with connection.begin():
+        if _suits_autocommit(connection) and (result := _value(connection, query)):
+            return result
+        connection.exec_driver_sql("BEGIN ISOLATION LEVEL READ COMMITTED")
+        try:
+            return _value(connection, query)
+        finally:
+            if not connection.invalidated:
+                connection.exec_driver_sql("COMMIT")
 
 
 def _suits_autocommit(connection: Any) -> bool:

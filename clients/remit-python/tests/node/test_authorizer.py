@@ -214,6 +214,22 @@ def test_a_pooled_connection_keeps_its_prepared_statements_and_level(s, level, d
     pool.dispose()
 
 
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_an_asynchronous_pool_stays_in_autocommit(s, driver):
+    async def main():
+        url = s.url.replace("postgresql:", f"postgresql+{driver}:")
+        pool = create_async_engine(url, isolation_level="AUTOCOMMIT", pool_size=1, max_overflow=0)
+        async with pool.connect() as db:
+            await db.exec_driver_sql("SET default_transaction_isolation = serializable")
+        async with s.node.async_client() as remit:
+            assert await AsyncAuthorizer(remit, pool, "user:1", wait=60).check(ISSUE, "issue.read", issue())
+        async with pool.connect() as db:
+            assert len({await db.scalar(sa.text("SELECT txid_current()")) for _ in range(2)}) == 2
+        await pool.dispose()
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("autocommit", [False, True])
 def test_a_plain_connection_keeps_its_prepared_statements(s, autocommit):
     with psycopg.connect(s.url, autocommit=autocommit) as db:
