@@ -34,7 +34,7 @@ func TestReleasedMappingReplacesOutbox(t *testing.T) {
 }
 
 // An upgradeStep has the code blocks of the changelog's section.
-type upgradeStep struct{ tables, mapping, fill, freeze, drop string }
+type upgradeStep struct{ tables, mapping, fill, freeze, thaw, drop string }
 
 func readUpgradeStep(t *testing.T) upgradeStep {
 	text, err := os.ReadFile("../../../CHANGELOG.md")
@@ -42,10 +42,10 @@ func readUpgradeStep(t *testing.T) upgradeStep {
 	_, section, _ := strings.Cut(string(text), "\n#### Replace the outbox and reconcile\n")
 	section, _, _ = strings.Cut(section, "\n##")
 	blocks := regexp.MustCompile("(?s)```(?:sql|yaml)\n(.*?)```").FindAllStringSubmatch(section, -1)
-	if len(blocks) != 5 {
-		t.Fatalf("the upgrade step has %d blocks of SQL and YAML, want 5", len(blocks))
+	if len(blocks) != 6 {
+		t.Fatalf("the upgrade step has %d blocks of SQL and YAML, want 6", len(blocks))
 	}
-	return upgradeStep{tables: blocks[0][1], mapping: blocks[1][1], fill: blocks[2][1], freeze: blocks[3][1], drop: blocks[4][1]}
+	return upgradeStep{tables: blocks[0][1], mapping: blocks[1][1], fill: blocks[2][1], freeze: blocks[3][1], thaw: blocks[4][1], drop: blocks[5][1]}
 }
 
 // An appVersion is how far the application has come. Each includes the earlier changes.
@@ -149,7 +149,10 @@ func (m *outboxMigration) follow() {
 	m.exec(m.step.freeze)
 	revocations := m.revocations.Load()
 	m.prints("", "sync status --wait 1m")
-	m.deploy()
+	m.prints("", "deploy --dir "+m.directory(standardPolicy, m.step.mapping))
+	m.prints("", "sync status --wait 1m")
+	m.exec(m.step.thaw)
+	m.awaitRequests()
 	m.rollOut(usesAuthorizer)
 	stall := m.begin(`SELECT FROM remit_outbox_state FOR UPDATE`) // the outbox falls behind the mapping
 	m.awaitRequests()
@@ -222,18 +225,6 @@ func (m *outboxMigration) fill() {
 		m.exec(strings.NewReplacer("access_grants", "access_"+r.table, example.columns, r.columns, "shares", sourceTables[r.table]).Replace(m.step.fill))
 	}
 	m.exec(lastingRows)
-}
-
-// deploy tries again while the plan has a revocation that the outbox has yet to deliver, as the changelog says.
-func (m *outboxMigration) deploy() {
-	line := "deploy --dir " + m.directory(standardPolicy, m.step.mapping)
-	must(m.t, harness.Until(m.t.Context(), 5*harness.Timeout, 20*time.Millisecond, "each plan deletes records", func() (bool, error) {
-		out, err := m.command(m.t.Context(), line).CombinedOutput()
-		if err != nil && !strings.Contains(string(out), "--accept-data-loss") {
-			return false, fmt.Errorf("%w: %s", err, out)
-		}
-		return err == nil, nil
-	}))
 }
 
 func (m *outboxMigration) rollOut(version appVersion) {
