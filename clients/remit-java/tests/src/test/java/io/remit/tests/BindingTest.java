@@ -303,7 +303,8 @@ class BindingTest {
     binding.afterSingletonsInstantiated();
     transactions.executeWithoutResult(status -> {
       jdbc.update("INSERT INTO board_label VALUES (1, 'a', 1), (1, 'b', 2)");
-      DerivedLabel label = entities.createQuery("FROM DerivedLabel WHERE teamId = 2", DerivedLabel.class).getSingleResult();
+      String query = "SELECT l FROM DerivedLabel l WHERE l.teamId = 2";
+      DerivedLabel label = entities.createQuery(query, DerivedLabel.class).getSingleResult();
       label.key.name = "a";
       label.teamId = 1L;
       assertThat(authorizers.of(TOM).check(binding.on(LABEL.permission("read"), label))).isFalse();
