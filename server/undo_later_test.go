@@ -267,6 +267,8 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a later change is redone", "grant a /x; *revoke a /x; grant a /x; revoke a /x; undo 4; undo 5", "CHANGED_SINCE", ""},
 		{"undone and redone", "*grant a /x; undo 1; undo 2", "", ""},
 		{"redone around a no-op that is redone", "*grant a /x; undo 1; revoke a /x; undo 3; undo 2; undo 4", "CHANGED_SINCE", "a /x"},
+		{"redone past a no-op whose transaction stays",
+			"*grant a /x; undo 1; revoke a /x + grant b /y 1d; grant b /y; undo 2 3 skip", "CHANGED_SINCE", "a /x, b /y"},
 		{"revoked again around a no-op that is redone", "grant a /x; *revoke a /x; undo 2; grant a /x; undo 4; undo 3; undo 5", "CHANGED_SINCE", ""},
 		{"a later change is redone and undone again", "*grant a /x; revoke a /x; undo 2; undo 3; undo 2", "", ""},
 		{"a later change is undone twice over", "grant a /x; *revoke a /x; grant a /x; undo 3; undo 4; undo 3", "", "a /x"},

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
@@ -106,13 +107,13 @@ func (p *Plan) push(v *version) {
 			}
 		}
 	} else if v.restores() {
-		v.other = p.rewind(v.prev, v.entry)
+		v.other = p.rewind(v.prev, v)
 		p.trackSources(t, positionOf(v.Revision, 0)) // it can have restored what a move did not find
 	}
 }
 
 // rewind returns the versions without the latest ones that an undo lists.
-func (p *Plan) rewind(head *version, undo *entry) *version {
+func (p *Plan) rewind(head, undo *version) *version {
 	for v := head; v != nil && v.entry != nil && p.Budget.Spend(1); {
 		if _, isListed := slices.BinarySearch(undo.Undoes, v.Revision); v.isMove {
 			joined := *v
@@ -124,7 +125,7 @@ func (p *Plan) rewind(head *version, undo *entry) *version {
 			head, v = v.prev, v.prev
 		} else if v.restores() {
 			v = v.other
-		} else if v.mayBePassedBy(undo) {
+		} else if p.mayHavePassed(undo, v) {
 			// A no-op can stand again after an undo has passed it. It must not hide what that undo has reverted.
 			kept := *v
 			kept.prev = p.rewind(v.prev, undo)
@@ -139,12 +140,16 @@ func (p *Plan) rewind(head *version, undo *entry) *version {
 	return head
 }
 
-// mayBePassedBy reports whether a version is a no-op that an undo may have reverted changes behind, because it was undone at the time.
-// That excludes the move beside a link: what the undo restored there is a later change for that move.
-func (v *version) mayBePassedBy(undo *entry) bool {
-	isNoOp := v.found != nil && v.removal != movedSince
+// mayHavePassed reports whether an undo may have reverted changes behind a no-op: because that was undone at the time, or was selected
+// and stays with the rest of its entry, which only the value shows. A move beside a link is never passed: what the undo has restored
+// there is a later change for that move.
+func (p *Plan) mayHavePassed(undo, v *version) bool {
+	if v.found == nil || v.removal == movedSince || v.Revision <= undo.Undoes[0] {
+		return false
+	}
 	wasUndone := v.firstUndo != 0 && v.firstUndo <= undo.Revision
-	return isNoOp && wasUndone && v.Revision > undo.Undoes[0]
+	result := cmp.Or(undo.found, &undo.after)
+	return wasUndone || p.live(*result) != p.live(*v.found)
 }
 
 func (v *version) createsGroup() bool {
