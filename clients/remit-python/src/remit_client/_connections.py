@@ -85,15 +85,20 @@ def _at_level(level: str, connection: Any, query: Query) -> str:
 
 def _from_autocommit(connection: Any, query: Query) -> str:
     """Set no level: SQLAlchemy 2.0.0 would not return to autocommit, and the application would lose its writes."""
-    with connection.begin():
-        if _suits_autocommit(connection) and (result := _value(connection, query)):
-            return result
-        connection.exec_driver_sql("BEGIN ISOLATION LEVEL READ COMMITTED")
-        try:
-            return _value(connection, query)
-        finally:
-            if not connection.invalidated:
-                connection.exec_driver_sql("COMMIT")
+    if _suits_autocommit(connection):
+        with connection.begin():
+            if result := _value(connection, query):
+                return result
+    try:
+        with closing(connection.connection.cursor()) as cursor:
+            cursor.execute("BEGIN ISOLATION LEVEL READ COMMITTED")  # before a listener prepares the transaction
+        with connection.begin():
+            result = _value(connection, query)
+            connection.exec_driver_sql("COMMIT")
+    except BaseException:
+        connection.invalidate()  # the pool would not end this transaction
+        raise
+    return result
 
 
 def _suits_autocommit(connection: Any) -> bool:

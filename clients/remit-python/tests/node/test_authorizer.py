@@ -243,11 +243,13 @@ def test_a_plain_connection_keeps_its_prepared_statements(s, autocommit):
         assert db.execute(PREPARED).fetchall() == [("SELECT 'of the application'",)]
 
 
-def test_a_listener_prepares_the_transaction_of_the_query(s):
-    pool = engine(s.url)
+@pytest.mark.parametrize("level", ["READ COMMITTED", "AUTOCOMMIT"])
+def test_a_listener_prepares_the_transaction_of_the_query(s, level):
+    pool = sa.create_engine(s.url.replace("postgresql:", "postgresql+psycopg:"), isolation_level=level)
     sa.event.listen(pool, "begin", lambda db: db.connection.execute("SET LOCAL ROLE pg_monitor"))
     with pytest.raises(RemitError, match="permission denied"):
         Authorizer(s.remit, Session(pool), "user:1").check(ISSUE, "issue.read", issue())
+    pool.dispose()
 
 
 def test_a_connection_that_returns_text_as_bytes(s):
